@@ -60,7 +60,6 @@ type call struct {
 // attempt is the result of the attempts at one endpoint.
 type attempt struct {
 	endpoint string
-	times    int
 	err      error // of the last attempt
 	sent     bool  // whether the last attempt was sent
 	refused  bool  // an attempt since the last one that was sent has failed because of a certificate
@@ -249,12 +248,12 @@ func hasEnded(ctx context.Context) bool {
 func (l *call) note(endpoint string, err error, sent bool) {
 	for i := range l.tried {
 		if a := &l.tried[i]; a.endpoint == endpoint {
-			a.times, a.err, a.sent = a.times+1, err, sent
+			a.err, a.sent = err, sent
 			a.refused = !sent && (a.refused || isRefusal(err)) // a refusal may also arrive as a broken connection
 			return
 		}
 	}
-	l.tried = append(l.tried, attempt{endpoint: endpoint, times: 1, err: err, sent: sent, refused: isRefusal(err)})
+	l.tried = append(l.tried, attempt{endpoint: endpoint, err: err, sent: sent, refused: isRefusal(err)})
 }
 
 // noteAborted records an attempt that the end of our own context interrupted. An earlier answer

@@ -199,20 +199,27 @@ func TestFinalErrors(t *testing.T) {
 	}{
 		"no leader until the context ends": {
 			handle: noLeader, timeout: 5 * time.Second, kind: errkind.NoLeader,
-			text: []string{"no leader, and nothing was done; gave up after 5s", "unix:///a (", "unix:///b (", "times): no leader"},
+			text: []string{"no leader, and nothing was done; gave up after 5s: unix:///a, unix:///b, unix:///c: no leader"},
 			took: 5 * time.Second,
+		},
+		"the lack of a leader is stated once, after a round time": {
+			handle: func(*manager, received) (any, error) {
+				return nil, errkind.New(errkind.NoLeader, "there is no leader: an election is under way")
+			},
+			timeout: 29998 * time.Millisecond, kind: errkind.NoLeader, took: 30 * time.Second,
+			text: []string{"no leader, and nothing was done; gave up after 30s: unix:///a, unix:///b, unix:///c: an election is under way"},
 		},
 		"what an object needs is away": {
 			handle: func(*manager, received) (any, error) {
 				return nil, errkind.New(errkind.NoLeader, "the database is away").On("stack", "shop")
 			},
 			timeout: 5 * time.Second, kind: errkind.NoLeader, took: 5 * time.Second,
-			text: []string{"nothing was done; gave up after 5s: unix:///a (", "times): stack shop: the database is away"},
+			text: []string{"nothing was done; gave up after 5s: unix:///a, ", ": stack shop: the database is away"},
 			not:  "leader",
 		},
 		"a manager whose time is over says less than before": {
 			handle: thenLate, timeout: 5 * time.Second, kind: errkind.UnknownOutcome, took: 5 * time.Second,
-			text: []string{"outcome is unknown", "times): no leader"}, not: "late",
+			text: []string{"outcome is unknown", ": no leader"}, not: "late",
 		},
 		"no leader until the budget is spent": {
 			handle: noLeader, opts: client.Options{RetryFor: time.Second}, timeout: time.Minute,
@@ -224,7 +231,7 @@ func TestFinalErrors(t *testing.T) {
 		},
 		"nobody there": {
 			kill: "abc", timeout: time.Minute, kind: errkind.NoLeader,
-			text: []string{"cannot connect to any manager: unix:///a (", "times), unix:///b (", "times): connection refused"}, took: 5 * time.Second,
+			text: []string{"cannot connect to any manager: unix:///a, unix:///b, unix:///c: connection refused"}, took: 5 * time.Second,
 		},
 		"dies in the middle and nobody else is there": {
 			handle: func(m *manager, _ received) (any, error) { m.kill(); return created("x"), nil },

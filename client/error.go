@@ -14,6 +14,7 @@ import (
 
 const (
 	textRefused      = "the certificate is refused: it has expired, or was not issued by the cluster's current CA"
+	textNoLeader     = "the cluster has no leader"
 	hintCheckOutcome = "check whether the change was made before you try again"
 )
 
@@ -85,7 +86,7 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 		e.Msg = fmt.Sprintf("no answer; the outcome is unknown (request ID %s)", l.requestID)
 		e.Hint = hintCheckOutcome
 	case noLeader != nil:
-		e.Kind, e.Msg, e.Hint = errkind.NoLeader, "the cluster has no leader", noLeader.Hint
+		e.Kind, e.Msg, e.Hint = errkind.NoLeader, textNoLeader, noLeader.Hint
 		switch {
 		case noLeader.Object != "": // the cluster has a leader, but something that the object needs is not available
 			e.Msg = "nothing was done"
@@ -98,18 +99,29 @@ func (l *call) retryError(ctx context.Context) *errkind.Error {
 		e.Kind, e.Msg = errkind.NotAllowed, textRefused
 		e.Hint = renewalHint(l.c.certificate.describe())
 	case len(l.tried) > 0 && !l.reached():
-		e.Kind, e.Msg = errkind.NoLeader, "cannot connect to any manager"
+		e.Kind, e.Msg = errkind.NoLeader, wire.NoConnection
 		e.Hint = "is managerd running, and is this its address?"
 	default:
 		e.Kind, e.Msg = errkind.DeadlineReached, "no answer in time"
 	}
 	if ctx.Err() == context.DeadlineExceeded {
-		e.Msg += fmt.Sprintf("; gave up after %v", time.Since(l.start).Round(time.Millisecond))
+		e.Msg += fmt.Sprintf("; gave up after %v", roundWait(time.Since(l.start)))
 	}
 	if len(l.tried) > 0 {
-		e.Msg += ": " + l.describe()
+		e.Msg += ": " + l.describe(strings.HasPrefix(e.Msg, textNoLeader))
 	}
 	return e
+}
+
+// roundWait rounds the duration of a call, so that it reads like the timeout that has ended it.
+func roundWait(d time.Duration) time.Duration {
+	switch {
+	case d >= 10*time.Second:
+		return d.Round(time.Second)
+	case d >= time.Second:
+		return d.Round(100 * time.Millisecond)
+	}
+	return d.Round(time.Millisecond)
 }
 
 // pending returns the error that the call would end with if e, which is being asked now, did not answer.
@@ -121,19 +133,19 @@ func (l *call) pending(ctx context.Context, e *endpoint) *errkind.Error {
 	return l.retryError(ctx)
 }
 
-// describe lists the endpoints that failed, grouped by their error.
-func (l *call) describe() string {
+// describe lists the endpoints that failed, grouped by their error. saidNoLeader reports that the text before the list says that already.
+func (l *call) describe(saidNoLeader bool) string {
 	var reasons []string
 	endpoints := map[string][]string{} // by error
 	for _, a := range l.tried {
-		why, times := reason(a.err), ""
-		if a.times > 1 {
-			times = fmt.Sprintf(" (%d times)", a.times)
+		why := reason(a.err)
+		if saidNoLeader {
+			why = strings.TrimPrefix(why, "there is no leader: ")
 		}
 		if endpoints[why] == nil {
 			reasons = append(reasons, why)
 		}
-		endpoints[why] = append(endpoints[why], a.endpoint+times)
+		endpoints[why] = append(endpoints[why], a.endpoint)
 	}
 	for i, why := range reasons {
 		reasons[i] = strings.Join(endpoints[why], ", ") + ": " + why
@@ -141,7 +153,8 @@ func (l *call) describe() string {
 	return strings.Join(reasons, "; ")
 }
 
-// reason returns the text of an error, without the parts of gRPC's connection errors that do not help a user.
+// reason returns the text of an error. Managers of release 0.7.0 and earlier quote gRPC if they cannot connect to their leader, and reason
+// keeps only the cause of that.
 func reason(err error) string {
 	text := errkind.FromStatus(err).Error()
 	if _, cause, ok := strings.Cut(text, "Error while dialing: "); ok {

@@ -245,8 +245,8 @@ func TestOnWait(t *testing.T) {
 		call   func(context.Context, *client.Client) error
 		text   []string // none: OnWait is not called
 	}{
-		"no leader, write": {noLeader, write, []string{"the cluster has no leader, and nothing was done: unix:///a (", "nobody leads"}},
-		"no leader, read":  {noLeader, read, []string{"the cluster has no leader: unix:///a (", "nobody leads"}},
+		"no leader, write": {noLeader, write, []string{"the cluster has no leader, and nothing was done: unix:///a", "nobody leads"}},
+		"no leader, read":  {noLeader, read, []string{"the cluster has no leader: unix:///a", "nobody leads"}},
 		"the next one hangs": {
 			func(m *manager, r received) (any, error) {
 				if m.name == "a" {

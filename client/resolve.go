@@ -55,7 +55,7 @@ func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*
 		case 1:
 			return found[0], nil
 		default:
-			return nil, ambiguous(found).On(noun, arg)
+			return nil, ambiguous(found, name).On(noun, arg)
 		}
 	}
 	return nil, errkind.New(errkind.NotFound, "not found").On(noun, arg)
@@ -88,13 +88,14 @@ func isManager(o *holdfast.Object) bool { return o.GetNode().GetManagerStatus() 
 
 func isFormer(o *holdfast.Object) bool { return kinds.IsFormerManager(o.GetNode()) }
 
-func ambiguous(found []*holdfast.Object) *errkind.Error {
+// ambiguous returns the error for a name or a prefix that matches several objects.
+func ambiguous(found []*holdfast.Object, given string) *errkind.Error {
 	kind := found[0].GetResource().GetKind()
 	ofSeveralKinds := slices.ContainsFunc(found, func(o *holdfast.Object) bool { return !strings.EqualFold(o.GetResource().GetKind(), kind) })
 	hint := "use the full ID, or a longer prefix"
 	var candidates []string
 	for _, o := range found[:min(len(found), maxListed)] {
-		candidate := objectID(o)
+		candidate := describeCandidate(o, given)
 		if r := o.GetResource(); ofSeveralKinds {
 			candidate, hint = kinds.QualifiedName(r.Kind, r.Annotations.Name), "use KIND/NAME, or the full ID"
 		}
@@ -105,4 +106,18 @@ func ambiguous(found []*holdfast.Object) *errkind.Error {
 		list += " and more"
 	}
 	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).WithHint("%s", hint)
+}
+
+// describeCandidate returns the ID of an object, with its name if that tells more than what the user has given.
+func describeCandidate(o *holdfast.Object, given string) string {
+	k := kinds.Of(kinds.All(), kindOf(o))
+	if k == nil {
+		return objectID(o)
+	}
+
+	name := strings.TrimSuffix(k.Name(o.Value()), "."+objectID(o)) // the name of a task ends with its ID
+	if name == "" || strings.EqualFold(name, given) {
+		return objectID(o)
+	}
+	return objectID(o) + " (" + name + ")"
 }

@@ -35,11 +35,11 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 		"deadline while it is broken": {
 			steps: append([]func(watchStream) error{func(s watchStream) error { s.created(5); return noLeader() }},
 				slices.Repeat([]func(watchStream) error{func(watchStream) error { return noLeader() }}, 1000)...),
-			kind: errkind.DeadlineReached, text: "was reached; no manager accepted it: unix:///a (",
+			kind: errkind.DeadlineReached, text: "was reached; no manager accepted it: unix:///a, ",
 		},
 		"canceled before it began": {
 			steps:  slices.Repeat([]func(watchStream) error{func(watchStream) error { return noLeader() }}, 1000),
-			cancel: true, kind: errkind.Canceled, text: "was canceled; no manager accepted it: unix:///a (",
+			cancel: true, kind: errkind.Canceled, text: "was canceled; no manager accepted it: unix:///a, ",
 		},
 		"deadline before it began": {
 			steps: slices.Repeat([]func(watchStream) error{func(watchStream) error { return noLeader() }}, 1000),

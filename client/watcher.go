@@ -326,7 +326,7 @@ func (w *watcher) finalError(ctx context.Context, err error) error {
 		e.Kind, e.Msg = errkind.DeadlineReached, "the deadline of the watch was reached"
 	}
 	if !w.connected && len(w.call.tried) > 0 {
-		e.Msg += "; no manager accepted it: " + w.call.describe()
+		e.Msg += "; no manager accepted it: " + w.call.describe(false)
 	}
 	return e
 }

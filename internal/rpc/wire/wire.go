@@ -50,6 +50,10 @@ const (
 	Cluster = "holdfast-cluster"
 	// ClusterFormat is a trailer of the replies to unary calls without a Cluster header. The cluster's format is at least this number.
 	ClusterFormat = "holdfast-cluster-format"
+	// Node is a trailer of the replies to local reads: the node ID of the manager that has answered. Streams have it as a header, too.
+	Node = "holdfast-node"
+	// Stale comes with Node, and is "true" if that manager has no leader, or is behind it.
+	Stale = "holdfast-stale"
 	// BackupProblem is a header of GetBackup's reply. It says why the backup of a followed swarm cannot be exported.
 	BackupProblem = "holdfast-backup-problem-bin"
 )
@@ -59,6 +63,9 @@ const (
 	CertificateExpired = "has expired"
 	CertificateRetired = "was issued by a root CA that has been replaced"
 )
+
+// NoConnection begins the client's error for a call that has reached no manager. Its kind is errkind.NoLeader, so ctl needs the words.
+const NoConnection = "cannot connect to any manager"
 
 // ThroughDocker is the Message of writes that come through Docker's API, whose clients cannot give one.
 const ThroughDocker = "through Docker's API"
