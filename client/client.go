@@ -74,6 +74,9 @@ type Options struct {
 	OnWait func(err error)
 	// OnWrite, if set, is called before each attempt of a write, in the caller's goroutine. The managers' logs have the same request ID.
 	OnWrite func(requestID, method, endpoint string)
+	// OnStale, if set, is called when a manager that has no leader, or is behind it, answers a read with the context of ReadLocal. It may
+	// be called several times for one read, and from several goroutines. Managers of release 0.7.0 and earlier do not report this.
+	OnStale func()
 	// Dial replaces the function that connects to an endpoint. It is for tests.
 	Dial func(ctx context.Context, endpoint string) (net.Conn, error)
 	// Random replaces the function that returns the random part of a request ID. It is for tests.
@@ -202,6 +205,7 @@ func (c *Client) Incarnation() uint64 { return c.incarnation.Load() }
 // readTrailer keeps the newest revision, the format and the cluster ID from the trailer of a reply. It
 // fails if an earlier reply came from another cluster.
 func (c *Client) readTrailer(trailer metadata.MD) error {
+	c.reportStale(trailer)
 	for _, v := range trailer.Get(wire.Revision) {
 		if incarnation, revision, err := wire.ParseRevision(v); err == nil { // a newer manager may use another format
 			raise(&c.incarnation, incarnation)
@@ -220,6 +224,13 @@ func (c *Client) readTrailer(trailer metadata.MD) error {
 		}
 	}
 	return nil
+}
+
+// reportStale calls Options.OnStale if the header or the trailer of a reply asks for that.
+func (c *Client) reportStale(md metadata.MD) {
+	if c.opts.OnStale != nil && len(md.Get(wire.Stale)) > 0 {
+		c.opts.OnStale()
+	}
 }
 
 func (c *Client) sawRevision(revision uint64) { raise(&c.seen, revision) }

@@ -68,6 +68,7 @@ func (r *logReader) run(parent context.Context, e *endpoint) error {
 	r.accepted = err == nil && len(header) > 0
 	if r.accepted {
 		r.call.waiting.end()
+		r.call.c.reportStale(header)
 		r.call.c.prefer(e)
 		r.call.endless = r.options.Follow
 		r.call.resetRetries()

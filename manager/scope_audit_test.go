@@ -59,7 +59,7 @@ func TestScopeRefusalsAreAudited(t *testing.T) {
 		{"worker", "holdfast.v1.Watch/Watch", "read secrets", func() {
 			probe{t, program}.watch(holdfast.CreateWatcher{Kinds: []holdfast.Kind{holdfast.Kind_KIND_SECRET}})
 		}},
-		{"ci", "holdfast.v1.Cluster/IssueCertificate", "call /holdfast.v1.Cluster/IssueCertificate, which needs an admin's certificate", func() {
+		{"ci", "holdfast.v1.Cluster/IssueCertificate", "issue certificates, which needs an admin's certificate", func() {
 			shown(holdfast.NewClusterClient(ci).IssueCertificate(ctx, &holdfast.IssueCertificateRequest{Name: "more"}))
 		}},
 		{"worker", "docker.swarmkit.v1.Control/ListNodes", "which needs a certificate that may read all objects", func() {

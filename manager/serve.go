@@ -85,6 +85,7 @@ func (m *Manager) serve(s *services) (err error) {
 	rand.Read(key)
 	s.calls = &call.Interceptor{
 		Methods: access.Methods(), Cluster: member.ClusterID, Forward: member.Proxy, Calls: &call.Drain{}, Logger: m.cfg.Logger,
+		NodeID:   member.NodeID,
 		Leads:    func() bool { return member.Node.Leading() && s.mode.fits() && s.guard.Clear() },
 		Blocked:  func(who ca.Identity) error { return certificates.CheckOwner(member.Store.Root(), who) },
 		Outdated: member.CheckProof, EngineRole: member.EngineRole, Removed: member.IsRemoved, WithLeader: member.Node.WithLeader,

@@ -179,7 +179,7 @@ func (f *fixture) cannotEnd(admin *fixture, id string) {
 	_, err := f.c.Expiry().Renew(f.ctx, &holdfast.RenewRequest{ID: id})
 	wantError(f.t, err, errkind.NotFound, "")
 	_, err = f.c.Control().RemoveResource(f.ctx, &api.RemoveResourceRequest{ResourceID: id})
-	wantError(f.t, err, errkind.NotAllowed, "RemoveResource")
+	wantError(f.t, err, errkind.NotAllowed, "lacks the right to remove resources")
 	wantError(f.t, f.open(before.Kind).Delete(f.ctx, before.Annotations.Name), errkind.NotAllowed, "lacks the right")
 	if after := get().GetResource(); !after.Equal(before) {
 		f.t.Errorf("%v has become %v", before, after)

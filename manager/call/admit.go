@@ -9,7 +9,6 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/wire"
-	"holdfast/internal/scope"
 )
 
 // admit returns the class of a method, and who calls it. It fails if the caller may not call the method, or expects
@@ -17,7 +16,7 @@ import (
 func (i *Interceptor) admit(ctx context.Context, method string) (Class, Caller, error) {
 	m := i.Methods[method]
 	if m.Class == Denied {
-		return m.Class, Caller{}, errkind.New(errkind.NotAllowed, "%s may not be called", method)
+		return m.Class, Caller{}, errkind.New(errkind.NotAllowed, "this request is not allowed for any caller")
 	}
 	caller, err := i.callerOf(ctx, m.Class)
 	if err == nil {
@@ -151,16 +150,6 @@ func authorize(c Caller, method string, allowed Callers) error {
 			WithHint("%s", ca.RenewalHint(c.Identity, c.Proof.Scope))
 	case allowed&c.sets() != 0:
 		return nil
-	case c.Role == "":
-		return errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", method).
-			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
-	case c.Role == ca.Scoped:
-		needed := "an admin's certificate"
-		if allowed&Viewers != 0 {
-			needed = "a certificate that may read all objects"
-		}
-		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to call %s, which needs %s", c.Name, method, needed).
-			WithHint("its scope is: %s", scope.Describe(c.Scope()))
 	}
-	return errkind.New(errkind.NotAllowed, "%s may not be called by %s, whose role is %s", method, c.Name, c.Role)
+	return refusal(c, method, allowed)
 }

@@ -33,6 +33,7 @@ type Forwarder interface {
 type Interceptor struct {
 	Methods map[string]Method       // by full name; methods that are not listed are denied
 	Cluster string                  // ID of this cluster, sent as the Cluster trailer
+	NodeID  string                  // of this manager, sent as the Node trailer
 	Blocked func(ca.Identity) error // returns why a certificate is refused although it is valid, or nil
 	// EngineRole returns ManagerEngine or ca.Worker for a node that is or was a manager engine, and else "". It may be nil.
 	EngineRole func(nodeID string) ca.Role
@@ -125,8 +126,20 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 	}
 	if class != Internal {
 		trailer[wire.Revision] = []string{wire.FormatRevision(i.Position())}
+		i.describeLocalRead(ctx, trailer)
 	}
 	return reply, err
+}
+
+// describeLocalRead adds to the metadata of a reply which manager answers a local read, and whether its state may be stale.
+func (i *Interceptor) describeLocalRead(ctx context.Context, md metadata.MD) {
+	if !readsLocal(ctx) {
+		return
+	}
+	md.Set(wire.Node, i.NodeID)
+	if i.HasLeader != nil && !i.HasLeader() {
+		md.Set(wire.Stale, "true")
+	}
 }
 
 // awaitLeader waits a moment while an election is under way. A manager engine repeats no call, and after a failed Join it reports an
@@ -247,10 +260,10 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 		stream = localStream{stream, WithCaller(stream.Context(), caller)}
 	}
 	if class != Internal {
-		if err := stream.SetHeader(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))); err != nil {
+		if err := stream.SetHeader(i.streamMetadata(stream.Context())); err != nil {
 			return err
 		}
-		defer func() { stream.SetTrailer(metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))) }()
+		defer func() { stream.SetTrailer(i.streamMetadata(stream.Context())) }()
 	}
 	if class == Revealing {
 		return i.reveal(srv, stream, Event{Caller: caller, Method: info.FullMethod}, handle)
@@ -258,6 +271,13 @@ func (i *Interceptor) Stream(srv any, stream grpc.ServerStream, info *grpc.Strea
 	err = handle(srv, stream)
 	i.Refused(stream.Context(), info.FullMethod, err)
 	return err
+}
+
+// streamMetadata returns what the header and the trailer of a stream say about this manager's state.
+func (i *Interceptor) streamMetadata(ctx context.Context) metadata.MD {
+	md := metadata.Pairs(wire.Revision, wire.FormatRevision(i.Position()))
+	i.describeLocalRead(ctx, md)
+	return md
 }
 
 // reveal handles a stream that reveals secrets, and reports it to the audit log.

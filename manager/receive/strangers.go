@@ -224,7 +224,7 @@ func (s *Strangers) Tap(ctx context.Context, info *tap.Info) (context.Context, e
 		return ctx, nil
 	}
 	if !s.Allowed(info.FullMethodName) {
-		err := errkind.New(errkind.NotAllowed, "%s may not be called without a certificate", info.FullMethodName).
+		err := errkind.New(errkind.NotAllowed, "a caller without a certificate may not make this request").
 			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 		if s.Refused != nil {
 			s.Refused(p.Addr, info.FullMethodName, err)

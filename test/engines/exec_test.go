@@ -175,7 +175,7 @@ func TestExecEnds(t *testing.T) {
 	remote := func(manager int, who string) []string {
 		return []string{"--addr", s.machines[manager].IP + ":2377", "--cert", filepath.Join(s.dir, who+".pem")}
 	}
-	s.expect("unset CTL_SOCKET; ctl "+strings.Join(remote(1, "viewer"), " ")+exec, 4, "may not be called by viewer")
+	s.expect("unset CTL_SOCKET; ctl "+strings.Join(remote(1, "viewer"), " ")+exec, 4, "viewer may not run commands in containers")
 
 	other := (s.carrier(0) + 1) % 3
 	v := s.converse(0, remote(other, "jane")...)
