@@ -58,7 +58,8 @@ func replicas(s *api.ServiceSpec, status *Status) string {
 	text, done := fmt.Sprintf("%d/%d", status.GetRunningTasks(), status.GetDesiredTasks()), status.GetCompletedTasks()
 	switch most := s.Task.Placement.GetMaxReplicas(); {
 	case s.GetReplicatedJob() != nil:
-		return fmt.Sprintf("%s (%d/%d completed)", text, done, s.GetReplicatedJob().TotalCompletions)
+		job := s.GetReplicatedJob() // Docker shows its concurrency also when nothing is left to do
+		return fmt.Sprintf("%d/%d (%d/%d completed)", status.GetRunningTasks(), job.MaxConcurrent, done, job.TotalCompletions)
 	case s.GetGlobalJob() != nil:
 		return fmt.Sprintf("%s (%d/%d completed)", text, done, done+status.GetDesiredTasks())
 	case s.GetReplicated() != nil && most > 0:

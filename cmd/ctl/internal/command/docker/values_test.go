@@ -24,6 +24,8 @@ func TestValues(t *testing.T) {
 		return &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: name}}}
 	}
 	job := &api.ServiceSpec{Mode: &api.ServiceSpec_GlobalJob{GlobalJob: &api.GlobalJob{}}}
+	once := &api.ReplicatedJob{MaxConcurrent: 1, TotalCompletions: 1}
+	idleJob := &api.ServiceSpec{Mode: &api.ServiceSpec_ReplicatedJob{ReplicatedJob: once}}
 	cluster, long := &api.Cluster{RootCA: api.RootCA{CACert: []byte("new")}}, strings.Repeat("x", 31)
 	for _, c := range [][2]string{
 		{ports("83:93/udp", "80-82:90-92", "published=1,target=1,mode=host"), "*:80-82->90-92/tcp, *:83->93/udp"},
@@ -34,6 +36,7 @@ func TestValues(t *testing.T) {
 		{taskError(long, false), `"` + long[:29] + `…"`},
 		{taskError(long, true), `"` + long + `"`},
 		{replicas(job, &Status{RunningTasks: 1, DesiredTasks: 2, CompletedTasks: 3}), "1/2 (3/5 completed)"},
+		{replicas(idleJob, &Status{CompletedTasks: 1}), "0/1 (1/1 completed)"},
 		{tlsStatus("old", cluster), "Needs Rotation"},
 		{tlsStatus("new", cluster), "Ready"},
 	} {
