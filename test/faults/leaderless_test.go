@@ -69,7 +69,7 @@ func TestCtlWithoutQuorum(t *testing.T) {
 	r := c.Ctl(ls...)
 	t.Logf("ctl service ls:\n%s", r.Err)
 	for _, text := range []string{
-		"the cluster has no leader: ", "times): connection refused; ", "2 of 3 managers are needed, and ", "still trying",
+		"the cluster has no leader: ", ": connection refused; ", "2 of 3 managers are needed, and ", "still trying",
 		"without a leader, use --local",
 	} {
 		if !strings.Contains(r.Err, text) {
@@ -79,7 +79,7 @@ func TestCtlWithoutQuorum(t *testing.T) {
 	if r.Code != 5 || r.Out != "" {
 		t.Errorf("exit code %d, output %q", r.Code, r.Out)
 	}
-	if r := c.Ctl(append(ls, "--local")...); r.Code != 0 || !strings.Contains(r.Out, "web") {
+	if r := c.Ctl(append(ls, "--local")...); r.Code != 0 || !strings.Contains(r.Out, "web") || strings.Count(r.Err, "may be stale") != 1 {
 		t.Errorf("ctl service ls --local: %+v", r)
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/rpc/wire"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/duration"
 )
@@ -213,7 +214,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 	}
 	c, err := client.New(client.Options{
 		Endpoints: endpoints, Certificate: certificate, CertificateFile: e.readFrom,
-		Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite,
+		Dial: e.Dial, OnWait: e.onWait(cmd), OnWrite: e.onWrite, OnStale: e.onStale(),
 	})
 	if err != nil {
 		return setupError(err)
@@ -246,13 +247,28 @@ func (e *Env) onWait(cmd *cobra.Command) func(error) {
 	return func(err error) {
 		once.Do(func() {
 			text := "still trying" // not for how long: the client gives up before the timeout if it reaches no manager
-			if cmd.Flags().Lookup("local") != nil && !e.local {
+			canReadLocally := cmd.Flags().Lookup("local") != nil && !e.local
+			switch {
+			case strings.HasPrefix(err.Error(), wire.NoConnection): // --local would fail in the same way
+				text += "; start managerd, or choose another manager with --socket, --addr or --context"
+			case canReadLocally:
 				text += "; to read one manager's state without a leader, use --local"
 			}
 			e.Notef("%v", err)
 			e.Notef("%s", text)
 		})
 	}
+}
+
+// onStale returns a function that warns, once, that the result of --local may be stale. Without that flag it returns nil: commands also
+// make local reads of their own, which are not their result.
+func (e *Env) onStale() func() {
+	if !e.local {
+		return nil
+	}
+	return sync.OnceFunc(func() {
+		e.Notef("warning: the manager that answered has no leader, or is behind it, so the result may be stale")
+	})
 }
 
 // onWrite prints the request ID of a write for --debug, in the form that the managers' logs have.
