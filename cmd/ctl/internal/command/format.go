@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 
@@ -90,11 +89,11 @@ func PrintList(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, o
 	if err != nil {
 		return err
 	}
-	hostname, err := os.Hostname()
+	isSelf, err := selfAmongManagers(ctx, c)
 	if err != nil {
 		return err
 	}
-	return docker.Nodes(cluster, hostname).PrintObjects(p, format, objects)
+	return docker.Nodes(cluster, isSelf).PrintObjects(p, format, objects)
 }
 
 // PrintInspected prints objects as inspect does: as JSON, or in the shapes of docker if there is a --format.

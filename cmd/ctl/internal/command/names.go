@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -118,24 +117,4 @@ func suggest(ctx context.Context, c *client.Client, err error) {
 			e.Hint = display.DidYouMean(e.ID, known)
 		}
 	}
-}
-
-// ResolveOrSelf is Resolve, except that the node "self" is the one with this machine's hostname. If both a manager and an engine have it,
-// role decides.
-func ResolveOrSelf(ctx context.Context, c *client.Client, k *kinds.Kind, arg string, role api.NodeRole) (kinds.Object, error) {
-	if arg != "self" || k.Number != holdfast.Kind_KIND_NODE {
-		return Resolve(ctx, c, k, arg)
-	}
-	hostname, err := os.Hostname()
-	if err != nil {
-		return nil, err
-	}
-	found, err := client.Collect(Find(ctx, c, k, &holdfast.ListRequest{Selector: holdfast.Selector{Names: []string{hostname}, Roles: []api.NodeRole{role}}}))
-	switch {
-	case err != nil:
-		return nil, err
-	case len(found) == 1:
-		return found[0], nil
-	}
-	return Resolve(ctx, c, k, hostname)
 }

@@ -50,13 +50,13 @@ func Tasks(now time.Time, whole bool, name, node func(*api.Task) string) List[*a
 	}
 }
 
-// Nodes returns the placeholders for the nodes of a cluster. The manager with this hostname is .Self.
-func Nodes(cluster *api.Cluster, hostname string) List[*api.Node] {
+// Nodes returns the placeholders for the nodes of a cluster. isSelf gives the value of .Self.
+func Nodes(cluster *api.Cluster, isSelf func(*api.Node) bool) List[*api.Node] {
 	return List[*api.Node]{
 		table: `{{.ID}} {{if .Self}}*{{else}} {{end}}\t{{.Hostname}}\t{{.Status}}\t{{.Availability}}\t{{.ManagerStatus}}\t{{.EngineVersion}}`,
 		fields: []field[*api.Node]{
 			{"ID", "ID", func(n *api.Node) any { return n.ID }},
-			{"Self", "", func(n *api.Node) any { return n.ManagerStatus != nil && n.Description.GetHostname() == hostname }},
+			{"Self", "", func(n *api.Node) any { return isSelf(n) }},
 			{"Hostname", "HOSTNAME", func(n *api.Node) any { return n.Description.GetHostname() }},
 			{"Status", "STATUS", func(n *api.Node) any { return word(n.Status.State) }},
 			{"Availability", "AVAILABILITY", func(n *api.Node) any { return word(n.Spec.Availability) }},
