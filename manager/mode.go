@@ -17,6 +17,7 @@ import (
 	"holdfast/manager/controllers"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/engines/plugins"
+	"holdfast/manager/internal/journal"
 	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/swarm/mirror"
@@ -162,6 +163,7 @@ func (s *services) leaderTasks() []leader.Task {
 	}
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
+		&journal.Journal{Raft: m.Node, Store: m.Store, Logger: m.Logger},
 		leader.Roles{Store: m.Store},
 		leader.LegacyDefaults{Store: m.Store},
 		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID, Managers: m},
