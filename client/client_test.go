@@ -221,6 +221,11 @@ func TestFinalErrors(t *testing.T) {
 			handle: thenLate, timeout: 5 * time.Second, kind: errkind.UnknownOutcome, took: 5 * time.Second,
 			text: []string{"outcome is unknown", ": no leader"}, not: "late",
 		},
+		"a manager that passes on the end of its context": {
+			handle:  func(*manager, received) (any, error) { return nil, errkind.Status(context.DeadlineExceeded).Err() },
+			timeout: 5 * time.Second, kind: errkind.UnknownOutcome, took: 5 * time.Second,
+			text: []string{"unix:///c: no answer in time"}, not: "context",
+		},
 		"no leader until the budget is spent": {
 			handle: noLeader, opts: client.Options{RetryFor: time.Second}, timeout: time.Minute,
 			kind: errkind.NoLeader, took: 3 * time.Second,

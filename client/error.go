@@ -163,5 +163,7 @@ func reason(err error) string {
 		}
 		return strings.TrimSuffix(cause, `"`)
 	}
-	return text
+
+	// A manager that notices the deadline first sends Go's text for it.
+	return strings.ReplaceAll(text, context.DeadlineExceeded.Error(), "no answer in time")
 }
