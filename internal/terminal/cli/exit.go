@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
+	"time"
 
 	"holdfast/errkind"
+	"holdfast/internal/terminal/display"
 )
 
 // Exit codes.
@@ -86,7 +89,7 @@ type Detailed struct {
 
 // Error returns the message and the details on one line.
 func (e *Detailed) Error() string {
-	return strings.Join(append([]string{e.Err.Error()}, e.Lines...), "; ")
+	return display.OneLine(append([]string{e.Err.Error()}, e.Lines...))
 }
 
 // Unwrap returns the error without the details.
@@ -155,12 +158,32 @@ func Report(w io.Writer, err error) {
 	if detailed, ok := err.(*Detailed); ok { //nolint:errorlint // the text of an error that wraps it already has the details
 		err, details = detailed.Err, detailed.Lines
 	}
+
+	shown := func(text string) string {
+		if IsTerminal(w) && !IsQuoted(text) {
+			text = ForPeople(text, time.Now())
+		}
+		return Clean(text)
+	}
+
+	// Other errors may name an ID because its beginning is not enough, or because the user has typed it.
+	message := withoutKeys(err.Error())
+	if IsTerminal(w) && errkind.Is(err, errkind.Exists) {
+		message = regexp.MustCompile(`( is [0-9a-z]{12})[0-9a-z]{13}$`).ReplaceAllString(message, "$1")
+	}
+
 	// If stderr cannot be written to, there is no other place to report that.
-	fmt.Fprintf(w, "error: %s\n", Clean(withoutKeys(err.Error()))) //nolint:errcheck // see above
+	fmt.Fprintf(w, "error: %s\n", shown(message)) //nolint:errcheck // see above
 	for _, line := range details {
-		fmt.Fprintf(w, "  %s\n", Clean(line)) //nolint:errcheck // see above
+		fmt.Fprintf(w, "  %s\n", shown(line)) //nolint:errcheck // see above
 	}
 	if hint != "" {
-		fmt.Fprintf(w, "hint: %s\n", Clean(withoutKeys(hint))) //nolint:errcheck // see above
+		fmt.Fprintf(w, "hint: %s\n", shown(withoutKeys(hint))) //nolint:errcheck // see above
 	}
 }
+
+// Quote marks a line of a container's output in an explanation, so that it cannot pass for one of ctl.
+const Quote = "| "
+
+// IsQuoted reports whether a line of an explanation comes from a container.
+func IsQuoted(line string) bool { return strings.HasPrefix(line, Quote) }

@@ -22,7 +22,7 @@ type fitted struct {
 	columns    []fittedColumn
 	width, gap int
 	now        time.Time
-	// below has the last columns that were left out, and whose cells go below their rows.
+	// below has the columns that were left out, and whose cells go below their rows.
 	below []fittedColumn
 }
 
@@ -52,7 +52,18 @@ func (t *fitted) excess() int {
 
 // shrink makes the table no wider than the terminal. It gives up what matters least first.
 func (t *fitted) shrink() {
-	steps := []func(){t.shortenIDs, t.shortenTimes, t.shortenTitles, t.moveExplanations, func() { t.gap = tightGap }, t.moveExplanations}
+	// A value has the same form at every width.
+	for i, c := range t.columns {
+		for row, cell := range c.cells[1:] {
+			c.cells[row+1] = c.brief(cell, t.now)
+		}
+		t.columns[i].Whole = c.Whole || isName(c.title()) || slices.ContainsFunc(c.cells, isShortTime)
+	}
+	if i := slices.IndexFunc(t.columns, func(c fittedColumn) bool { return c.Below }); i > 0 {
+		t.moveBelow(i)
+	}
+
+	steps := []func(){t.shortenTitles, t.moveExplanations, func() { t.gap = tightGap }, t.moveExplanations, t.shortenImages}
 	for range t.columns {
 		steps = append(steps, t.dropOptional)
 	}
@@ -65,6 +76,7 @@ func (t *fitted) shrink() {
 
 func (t *fitted) print(out io.Writer) error {
 	height := len(t.columns[0].cells)
+	t.dropEmptyExplanations()
 	t.shrink()
 	r, rows := &Rows{out: out, gap: t.gap}, make([][]string, height)
 	for i := range rows {
@@ -87,76 +99,100 @@ func (t *fitted) print(out io.Writer) error {
 	return nil
 }
 
-// shortenIDs leaves the beginnings of IDs, which commands accept.
-func (t *fitted) shortenIDs() {
-	for _, c := range t.columns {
-		for i, cell := range c.cells {
-			if isID(c.title()) && !c.Whole {
-				c.cells[i] = string([]rune(cell)[:min(utf8.RuneCountInString(cell), ShortID)])
-			}
-		}
+// brief returns the form that a value has on a terminal. Of an ID, that is the beginning, which commands accept.
+func (c fittedColumn) brief(cell string, now time.Time) string {
+	if isID(c.title()) && !c.Whole {
+		return string([]rune(cell)[:min(utf8.RuneCountInString(cell), ShortID)])
 	}
+	return onTerminal(c.title(), cell, now)
+}
+
+// onTerminal returns the form that a value has on a terminal, even if the table is not made to fit.
+func onTerminal(title, cell string, now time.Time) string {
+	if explains(title) || title == "OUTCOME" {
+		return ForPeople(cell, now)
+	}
+	if at, err := time.Parse(time.RFC3339, cell); err == nil && !isName(title) {
+		return ShortTime(at, now)
+	}
+	return cell
+}
+
+func isShortTime(cell string) bool {
+	_, withSeconds := time.Parse(recentLayout, cell)
+	_, withYear := time.Parse(distantLayout, cell)
+	return withSeconds == nil || withYear == nil
 }
 
 func isID(title string) bool { return title == "ID" || strings.HasSuffix(title, " ID") }
 
-func (t *fitted) shortenTimes() {
-	for i, c := range t.columns {
+// isName reports whether a column has names. They are never cut, because people pass them to the next command.
+func isName(title string) bool {
+	return slices.Contains([]string{"NAME", "HOSTNAME", "NODE", "TASK", "MANAGER", "KIND", "SERIAL"}, title)
+}
+
+// explains reports whether a column has sentences.
+func explains(title string) bool {
+	return slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, title)
+}
+
+// shortenImages leaves out the registries and the paths of images. The last part tells them apart.
+func (t *fitted) shortenImages() {
+	for _, c := range t.columns {
 		for row, cell := range c.cells {
-			if at, err := time.Parse(time.RFC3339, cell); err == nil {
-				c.cells[row], t.columns[i].Whole = ShortTime(at, t.now), true
+			if slash := strings.LastIndex(cell, "/"); c.title() == "IMAGE" && slash > 0 {
+				c.cells[row] = cell[slash+1:]
 			}
 		}
 	}
-}
-
-// ShortTime returns a time as the user's clock shows it. Within half a year of now, it has seconds in place of the year.
-func ShortTime(at, now time.Time) string {
-	const halfYear = 183 * 24 * time.Hour
-	at = at.In(now.Location())
-	if now.Sub(at).Abs() < halfYear {
-		return at.Format("Jan 02 15:04:05")
-	}
-	return at.Format("2006-01-02 15:04")
 }
 
 // shortenTitles leaves the first word of a title that is wider than its values.
 func (t *fitted) shortenTitles() {
 	for _, c := range t.columns {
-		if first, _, _ := strings.Cut(c.title(), " "); !isID(c.title()) && widest(c.cells[:1]) > widest(c.cells[1:]) {
+		first, rest, _ := strings.Cut(c.title(), " ")
+		needsRest := rest == "ID" || rest == "BY"
+		if !needsRest && widest(c.cells[:1]) > widest(c.cells[1:]) {
 			c.cells[0] = first
 		}
 	}
 }
 
-// moveExplanations saves a last column that explains something from being cut: it is what the user is looking for.
+// moveExplanations saves the last column that explains something from being cut: it is what the user is looking for.
 func (t *fitted) moveExplanations() {
-	last := len(t.columns) - 1
-	explains := slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE", "OUTCOME"}, t.columns[last].title())
-	if explains && last > 0 {
-		t.columns, t.below = t.columns[:last], slices.Insert(t.below, 0, t.columns[last])
+	for i, c := range slices.Backward(t.columns) {
+		if i > 0 && explains(c.title()) {
+			t.moveBelow(i)
+			return
+		}
 	}
+}
+
+func (t *fitted) moveBelow(i int) {
+	t.below = slices.Insert(t.below, 0, t.columns[i])
+	t.columns = slices.Delete(t.columns, i, i+1)
+}
+
+// dropEmptyExplanations leaves out the columns for sentences that no row has.
+func (t *fitted) dropEmptyExplanations() {
+	t.columns = slices.DeleteFunc(t.columns, func(c fittedColumn) bool { return explains(c.title()) && widest(c.cells[1:]) == 0 })
 }
 
 // explanation returns the lines below a row.
 func (t *fitted) explanation(cell func(fittedColumn) string) (lines string) {
 	for _, c := range t.below {
-		lines += wrap(cell(c), "  ", t.width)
+		text := cell(c)
+		if text == "" {
+			continue
+		}
+
+		// A message is what somebody has written about a row. Without its title, it would read as a statement of ctl.
+		if c.title() == "MESSAGE" {
+			text = "message: " + text
+		}
+		lines += Wrap(text, "  ", "  ", t.width)
 	}
 	return lines
-}
-
-// wrap returns indented lines with the words of a text. A word is never split.
-func wrap(text, indent string, width int) string {
-	var lines []string
-	for _, word := range strings.Fields(text) {
-		if last := len(lines) - 1; last >= 0 && utf8.RuneCountInString(lines[last]+word) <= width {
-			lines[last] = strings.TrimSuffix(lines[last], "\n") + " " + word + "\n"
-		} else {
-			lines = append(lines, indent+word+"\n")
-		}
-	}
-	return strings.Join(lines, "")
 }
 
 // dropOptional leaves out the last column that is optional.
@@ -170,18 +206,18 @@ func (t *fitted) dropOptional() {
 }
 
 // dropLeastTelling leaves out columns, from the right, until cutting can make the table fit. The first one stays, and so do those that
-// say what a row is and how it is doing. A table that cannot fit even so keeps all.
+// say what a row is and how it is doing.
 func (t *fitted) dropLeastTelling() {
-	telling := []string{"NAME", "HOSTNAME", "STATUS", "STATE", "CURRENT", "CURRENT STATE", "REPLICAS", "CHANGED", "VERSION"}
+	telling := []string{
+		"NAME", "HOSTNAME", "STATUS", "STATE", "CURRENT", "CURRENT STATE", "REPLICAS", "READY", "SINCE", "OUTCOME", "CHANGED", "VERSION",
+	}
 	kept := slices.Clone(t.columns)
 	for i := len(kept) - 1; i > 0 && t.leastWidth(kept) > t.width; i-- {
 		if !slices.Contains(telling, kept[i].title()) {
 			kept = slices.Delete(kept, i, i+1)
 		}
 	}
-	if t.leastWidth(kept) <= t.width {
-		t.columns = kept
-	}
+	t.columns = kept
 }
 
 // leastWidth returns how narrow cut can make some columns.

@@ -28,7 +28,7 @@ func ExplainFlagError(err error) error {
 	case kind == "bool":
 		why = "must be true or false"
 	case kind == "duration":
-		why = "must be a duration such as 30s or 1h30m"
+		why = "must be a duration such as 30s, 1h30m or 30d"
 	case kind == "stringSlice":
 		why = "must be a comma-separated list, in which double quotes enclose whole items"
 	default:

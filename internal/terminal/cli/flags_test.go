@@ -24,7 +24,7 @@ func TestExplainFlagError(t *testing.T) {
 		{"port", "65536", "must be an integer from 0 to 65535"},
 		{"keep", "4294967296", "the number is out of range"},
 		{"replicas", "-1", "must be a non-negative integer"},
-		{"timeout", "10", "must be a duration such as 30s or 1h30m"},
+		{"timeout", "10", "must be a duration such as 30s, 1h30m or 30d"},
 		{"list", `a"b`, "must be a comma-separated list, in which double quotes enclose whole items"},
 	} {
 		want := fmt.Sprintf(`invalid argument %q for "--%s" flag: %s`, c.value, c.flag, c.want)

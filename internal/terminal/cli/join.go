@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/host/hostaddr"
+	"holdfast/internal/terminal/manual"
 )
 
 // HowToAddManager returns the paragraphs that say how a manager joins the one at an address. They end with a newline.
@@ -26,7 +27,7 @@ func LoopbackNote(addr string) string {
 		return ""
 	}
 	return "\nOnly this machine can reach " + addr + ". Before you add another machine, " +
-		"see \"Change the address of a machine\" in docs/operate/machines.md.\n"
+		"see " + manual.Section("Change the address of a machine", "operate/machines.md") + ".\n"
 }
 
 // listenFlag returns the flag that gives a new manager the port of an existing one. After a takeover, the engines have the default port.

@@ -17,9 +17,7 @@ func TestOutput(t *testing.T) {
 		name, want string
 	}{
 		{"table", 0, name, whole},
-		{"table", 43, name, whole},
-		{"table", 42, name, "ID             NAME\n0123456789ab   " + name + "\n"},
-		{"table", 25, name, "ID            NAME\n0123456789ab  a-n…letters\n"},
+		{"table", 200, name, "ID             NAME\n0123456789ab   " + name + "\n"},
 		{"table", 10, name, "ID            NAME\n0123456789ab  " + name + "\n"},
 		{"wide", 25, name, whole},
 		{"yaml", 0, "no", "- id: " + id + "\n  name: \"no\"\n"},

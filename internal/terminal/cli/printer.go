@@ -32,7 +32,9 @@ type Printer struct {
 	// Width is that of the terminal, or 0 if Out is none. Tables are cut to it, unless Whole is set.
 	Width int
 	Whole bool
-	// Now is the present time in the user's time zone, for tables that are too wide for whole times.
+	// Unsorted keeps the order of a list on a terminal, because the user has chosen it.
+	Unsorted bool
+	// Now is the present time in the user's time zone, in which a terminal gets times.
 	Now time.Time
 	Style
 }
@@ -43,6 +45,8 @@ type View[T any] struct {
 	Name    func(T) string // if it returns "", the ID is shown
 	Columns []Column[T]
 	Wide    []Column[T] // further columns for -o wide
+	// Order, if set, sorts a table on a terminal. A pipe keeps the order of the list, since scripts rely on it.
+	Order func(a, b T) int
 }
 
 // For returns the view with the columns that a printer shows.
@@ -51,11 +55,24 @@ func (v View[T]) For(p Printer) View[T] {
 		v.Columns, v.Wide = slices.Concat(v.Columns, v.Wide), nil
 	}
 	v.Columns = slices.DeleteFunc(slices.Clone(v.Columns), func(c Column[T]) bool {
-		return c.Where == OnTerminal && p.Width == 0 && !p.Wide || c.Where == InFull && p.Fits()
+		isPlainPipe := p.Width == 0 && !p.Wide
+		switch c.Where {
+		case OnTerminal:
+			return isPlainPipe
+		case OnlyFitted:
+			return !p.Fits()
+		case InFull:
+			return p.Fits()
+		default:
+			return false
+		}
 	})
 	for i, c := range v.Columns {
 		if c.Brief != nil && p.Fits() {
 			v.Columns[i].Value = c.Brief
+		}
+		if c.TerminalTitle != "" && p.Width > 0 {
+			v.Columns[i].Title = c.TerminalTitle
 		}
 	}
 	return v
@@ -64,12 +81,22 @@ func (v View[T]) For(p Printer) View[T] {
 // Fits reports whether tables are made to fit a terminal.
 func (p Printer) Fits() bool { return p.Width > 0 && !p.Whole && !p.Wide }
 
+// ID returns an ID as the output shows it: on a terminal, only its beginning.
+func (p Printer) ID(id string) string {
+	if p.Fits() {
+		return id[:min(len(id), ShortID)]
+	}
+	return id
+}
+
 // Column is a column of a table.
 type Column[T any] struct {
 	Title string
 	Value func(T) string
 	// Brief, if set, is the value in a table that is made to fit a terminal.
 	Brief func(T) string
+	// TerminalTitle, if set, is a better title than the one that scripts know.
+	TerminalTitle string
 	Fit
 }
 
@@ -78,6 +105,7 @@ type Fit struct {
 	Where    Where
 	Whole    bool // it is never cut: a part would be of no use
 	Optional bool // it is left out before others are cut
+	Below    bool // its cells go below their rows
 }
 
 // Where says in which tables a column is.
@@ -88,6 +116,7 @@ const (
 	Everywhere Where = iota
 	OnTerminal       // and with -o wide
 	InFull           // in a pipe, with -o wide and with --no-trunc
+	OnlyFitted       // where InFull is not
 )
 
 // PrintList prints the objects of a list, as a table by default. JSON output is always an array.
@@ -131,10 +160,15 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 		_, err := io.WriteString(p.Out, b.String())
 		return err
 	}
+
 	v = v.For(p)
+	if v.Order != nil && p.Width > 0 && !p.Unsorted {
+		items = slices.SortedStableFunc(slices.Values(items), v.Order)
+	}
 	if p.Fits() {
 		return fit(p, v.Columns, items).print(p.Out)
 	}
+
 	titles := make([]string, len(v.Columns))
 	for i, c := range v.Columns {
 		titles[i] = c.Title
@@ -142,7 +176,11 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 	rows := make([][]string, len(items))
 	for i, item := range items {
 		for _, c := range v.Columns {
-			rows[i] = append(rows[i], c.Value(item))
+			cell := c.Value(item)
+			if p.Width > 0 {
+				cell = onTerminal(c.Title, cell, p.Now)
+			}
+			rows[i] = append(rows[i], cell)
 		}
 	}
 	return PrintTable(p.Out, titles, rows)

@@ -48,16 +48,17 @@ func (s *Stream) Print(row []string) error {
 	if s.layout == nil {
 		return s.rows.Print(row)
 	}
+	brief := func(c fittedColumn) string { return c.brief(Clean(row[c.index]), s.layout.now) }
+
 	var cells []string
 	room := s.layout.width
 	for i, c := range s.layout.columns {
-		cell, width := Clean(row[c.index]), s.rows.widths[i]
+		cell, width := brief(c), s.rows.widths[i]
 		switch {
+		case c.Whole || isID(c.title()):
 		case i == len(s.layout.columns)-1:
 			cell = cutCell(cell, max(room, narrowest))
-		case isID(c.title()):
-			cell = string([]rune(cell)[:min(widest([]string{cell}), width)])
-		case !c.Whole:
+		default:
 			cell = cutCell(cell, width)
 		}
 		cells, room = append(cells, cell), room-max(width, widest([]string{cell}))-s.rows.gap
@@ -65,6 +66,6 @@ func (s *Stream) Print(row []string) error {
 	if err := s.rows.Print(cells); err != nil {
 		return err
 	}
-	_, err := io.WriteString(s.rows.out, s.layout.explanation(func(c fittedColumn) string { return Clean(row[c.index]) }))
+	_, err := io.WriteString(s.rows.out, s.layout.explanation(brief))
 	return err
 }

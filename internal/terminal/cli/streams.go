@@ -29,10 +29,31 @@ func System() Streams { return Streams{In: os.Stdin, Out: os.Stdout, Err: os.Std
 // InIsTerminal reports whether In is a terminal.
 func (s Streams) InIsTerminal() bool { return IsTerminal(s.In) }
 
+// Screen is a stream that stands for a terminal, such as a buffer for what is drawn next.
+type Screen interface {
+	Size() (width, height int)
+}
+
 // IsTerminal reports whether a stream is a terminal.
 func IsTerminal(stream any) bool {
+	if _, ok := stream.(Screen); ok {
+		return true
+	}
 	f, ok := stream.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// sizeOf returns the size of a terminal, or 0 if the stream is none, or does not know its size.
+func sizeOf(stream io.Writer) (width, height int) {
+	switch s := stream.(type) {
+	case Screen:
+		return s.Size()
+	case *os.File:
+		if width, height, err := term.GetSize(int(s.Fd())); err == nil {
+			return width, height
+		}
+	}
+	return 0, 0
 }
 
 // ReadSecret reads a line from In. If that is a terminal, it prints a prompt, and does not show what is typed.
@@ -68,24 +89,24 @@ func (s Streams) Width() int { return cmp.Or(s.TerminalWidth(), defaultWidth) }
 
 // TerminalWidth returns the width of Out in columns, or 0 if it is not a terminal.
 func (s Streams) TerminalWidth() int {
-	if f, ok := s.Out.(*os.File); ok {
-		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
-			return width
-		}
-	}
-	return 0
+	width, _ := sizeOf(s.Out)
+	return width
 }
 
-// ErrSize returns the width and the height of Err, or 0 if it is not a terminal on which lines can be replaced. lookup returns a variable
+// OutSize returns the width and the height of Out, or 0 if it is not a terminal on which lines can be replaced. lookup returns a variable
 // of the environment.
+func (s Streams) OutSize(lookup func(name string) (string, bool)) (width, height int) {
+	return redrawableSize(s.Out, lookup)
+}
+
+// ErrSize is OutSize for Err.
 func (s Streams) ErrSize(lookup func(name string) (string, bool)) (width, height int) {
-	f, ok := s.Err.(*os.File)
-	if kind, _ := lookup("TERM"); !ok || kind == "dumb" {
+	return redrawableSize(s.Err, lookup)
+}
+
+func redrawableSize(stream io.Writer, lookup func(name string) (string, bool)) (width, height int) {
+	if kind, _ := lookup("TERM"); kind == "dumb" {
 		return 0, 0
 	}
-	width, height, err := term.GetSize(int(f.Fd()))
-	if err != nil {
-		return 0, 0
-	}
-	return width, height
+	return sizeOf(stream)
 }
