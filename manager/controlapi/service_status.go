@@ -192,7 +192,7 @@ func (c *counter) note(s *api.Service) (string, error) {
 		}
 		for t := range tasks {
 			if n > manyTasks && task.Live(t) && !task.Running(t) {
-				return progress.InState(n, t.Status.State) + ", for example: " + progress.Reason(s, t, nil, c.down), nil
+				return progress.InState(n, t.Status.State) + ". For example, " + progress.Reason(s, t, nil, c.down), nil
 			}
 			c.notes--
 			if c.notes < 0 {

@@ -156,7 +156,7 @@ func TestServiceStatuses(t *testing.T) {
 	for i, s := range wanted {
 		want := ""
 		if s.ServiceID == replicated.ID {
-			want = "1 task is pending: no reason was given"
+			want = "1 task is pending."
 		}
 		if got := resp.Statuses[i].Note; got != want {
 			t.Errorf("the note of %v is %q, want %q", s, got, want)
@@ -194,7 +194,7 @@ func TestStatusOfALargeService(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := resp.Statuses[0]; (got.RunningTasks == 1) != (state == api.NodeStatus_READY) ||
-			got.Note != "300 tasks are pending, for example: no node" {
+			got.Note != "300 tasks are pending. For example, 1 task is pending: no node." {
 			t.Errorf("the node is %v, and the status is %v", state, got)
 		}
 	}

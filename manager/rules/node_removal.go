@@ -126,7 +126,7 @@ func removable(tx *store.Tx, id string, force bool) (*api.Node, error) {
 	// A manager's node may still be READY although the manager was just removed.
 	if n.Status.State == api.NodeStatus_READY && n.ManagerStatus == nil && !force {
 		return nil, errcode.NodeNotDown.New().
-			On(store.Nodes.Noun(), name).WithHint("stop the node, or use --force")
+			On(store.Nodes.Noun(), name).WithHint("drain the node and stop its Docker Engine, or use --force")
 	}
 	return n, nil
 }

@@ -74,7 +74,7 @@ func TestOutcome(t *testing.T) {
 		"an image that takes too long": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "pulls"})},
 			takes:  10 * time.Minute, status: "failed",
-			failure: "service shop_web: 0 out of 1 tasks are running, with no progress for 10m0s; 1 task is preparing: assigned to n",
+			failure: "service shop_web: 0 out of 1 tasks are running, with no progress for 10m0s; shop_web.1 is preparing: assigned to n",
 		},
 		"a deadline of its own": {
 			deploy: []*holdfast.DeployRequest{shop(set{"web": "late"}, deadline(time.Minute))},

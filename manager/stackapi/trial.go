@@ -310,7 +310,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 		if deadline > 0 && t.over(latest(last, store.Time(store.SpecAt(&s.Meta))).Add(deadline)) {
 			why := progress.Reasons(s.Service, s.tasks, t.nodes)
 			why = slices.Insert(why, 0, fmt.Sprintf("%v are running, with no progress for %v", s.count, deadline))
-			failures = append(failures, s.says(strings.Join(why, "; ")))
+			failures = append(failures, s.says(display.OneLine(why)))
 		}
 	}
 	return failures

@@ -3,9 +3,8 @@ package clusterstate
 import (
 	"fmt"
 
-	"github.com/docker/go-units"
-
 	"holdfast/api/holdfast"
+	"holdfast/internal/terminal/display"
 )
 
 // QuotaUse returns a sentence that says how much of a quota is in use.
@@ -14,7 +13,7 @@ func QuotaUse(q *holdfast.QuotaUse) string {
 	if q.Kind != "" {
 		subject = "the resources of kind " + q.Kind
 	}
-	used, quota := units.BytesSize(float64(q.UsedBytes)), units.BytesSize(float64(q.QuotaBytes))
+	used, quota := display.Size(q.UsedBytes), display.Size(q.QuotaBytes)
 	return fmt.Sprintf("%s use %s, and their quota is %s", subject, used, quota)
 }
 

@@ -83,6 +83,20 @@ func TaskName(t *api.Task) string {
 	return t.ServiceAnnotations.Name + "." + place + "." + t.ID
 }
 
+// SlotName returns SERVICE.SLOT, by which people know a task. The slot of a global service is the hostname of the task's node n. The
+// result is "" if the name is not known.
+func SlotName(t *api.Task, n *api.Node) string {
+	switch service := t.ServiceAnnotations.Name; {
+	case service == "":
+		return ""
+	case t.Slot != 0:
+		return service + "." + strconv.FormatUint(t.Slot, 10)
+	case n != nil && nodeName(n) != "":
+		return service + "." + nodeName(n)
+	}
+	return ""
+}
+
 // ServiceState returns the value of the field service-state, which finds the tasks of a service in one state.
 func ServiceState(serviceID string, state api.TaskState) string {
 	if serviceID == "" {

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 )
 
 // Explain returns how many tasks of a service run, and why the others do not, each reason once. For a job that does not run now, it returns
@@ -34,7 +35,7 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	switch s.UpdateStatus.GetState() {
 	case api.UpdateStatus_UNKNOWN, api.UpdateStatus_COMPLETED:
 	default: // it goes on, has stopped, or has taken back what the user wanted
-		lines = append(lines, s.UpdateStatus.Message)
+		lines = append(lines, display.PlainExits(s.UpdateStatus.Message))
 	}
 	if s.Rebalancing {
 		lines = append(lines, "the tasks are being rebalanced across the nodes")

@@ -33,7 +33,7 @@ func TestExplain(t *testing.T) {
 		"a paused update": {
 			api.Service{Spec: replicated, UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: "update paused"}},
 			[]*api.Task{task(api.TaskState_RUNNING), task(api.TaskState_PENDING)},
-			[]string{"1 of 2 tasks are running", "update paused", "1 task is pending: its reason"},
+			[]string{"1 of 2 tasks are running", "update paused", "1 task is pending: its reason."},
 		},
 		"a completed update": {
 			api.Service{Spec: replicated, UpdateStatus: &api.UpdateStatus{State: api.UpdateStatus_COMPLETED, Message: "update completed"}},
@@ -72,7 +72,7 @@ func TestExplain(t *testing.T) {
 		"a node that is down": {
 			api.Service{Spec: replicated},
 			[]*api.Task{lost, task(api.TaskState_RUNNING)},
-			[]string{"1 of 2 tasks are running", "1 task was last reported as running: node worker2 is down"},
+			[]string{"1 of 2 tasks are running", "1 task was last reported as running, but node worker2 is down."},
 		},
 		"a node that was down": {
 			api.Service{Spec: replicated}, []*api.Task{twice, twice, task(api.TaskState_RUNNING)}, []string{"3 of 2 tasks are running"},
@@ -92,7 +92,7 @@ func TestExplainNamesWhatNoStatusSays(t *testing.T) {
 		Spec: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: checked}},
 	}
 	said := strings.Join(Explain(s, []*api.Task{starting}, nil), "\n")
-	for _, want := range []string{"999 tasks have not been created yet", "waits for its turn", "waiting for its health check"} {
+	for _, want := range []string{"999 tasks have not been created yet", "waits for its turn", "waiting for the health check"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%q is missing in:\n%s", want, said)
 		}

@@ -27,7 +27,7 @@ func Runs(s *api.Service) (lines []string) {
 		case api.JobRun_COMPLETE:
 			lines = append(lines, "the last run completed at "+at)
 		case api.JobRun_FAILED:
-			lines = append(lines, "the last run failed at "+at+": "+last.Message)
+			lines = append(lines, "the last run failed at "+at+": "+display.PlainExits(last.Message))
 		}
 	}
 	switch {

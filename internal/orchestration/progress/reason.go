@@ -4,8 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/gogo/protobuf/types"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
@@ -18,18 +17,8 @@ import (
 // maxReasons is how many reasons are listed. Each task may have one of its own, if it names a node or a container.
 const maxReasons = 20
 
-// outdatedReason is the reason of a task that runs, but not with the service's current spec.
-const outdatedReason = "the task still runs the previous version"
-
-// A cause is what the tasks of one line of Reasons have in common.
-type cause struct {
-	state  api.TaskState
-	isLost bool // the state is the last one that the node reported before it went down
-	reason string
-}
-
-// Reasons returns why tasks of a service do not run as its spec says: one sentence for each reason, with the number of tasks. The tasks
-// must be sorted as by task.Sort. nodes has at least the nodes that are down, by ID.
+// Reasons returns why tasks of a service do not run as its spec says: one line for each reason, with the tasks that it concerns.
+// The tasks must be sorted as by task.Sort. nodes has at least the nodes that are down, by ID.
 func Reasons(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	return reasonsOf(s, tasks, nodes, func(*api.Task) bool { return true })
 }
@@ -47,58 +36,22 @@ func reasonsOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, co
 			if !needsReason(s, t, slot[0], nodes) || !counts(t) {
 				continue
 			}
-			c := cause{t.Status.State, task.Lost(t, nodes[t.NodeID]), reason(s, t, slot[i+1:], nodes)}
+			c := causeOf(s, t, slot[i+1:], nodes)
 			if groups[c] == nil {
 				causes = append(causes, c)
 			}
 			groups[c] = append(groups[c], t)
 		}
 	}
+
 	var reasons []string
 	for _, c := range causes {
-		reasons = append(reasons, c.sentence(len(groups[c]))+nextStart(groups[c]...))
+		reasons = append(reasons, c.sentence(groups[c], nodes))
 	}
 	if more := len(reasons) - maxReasons; more > 1 {
 		return append(reasons[:maxReasons], fmt.Sprintf("and %d more reasons: ctl service ps %s", more, s.Spec.Annotations.Name))
 	}
 	return reasons
-}
-
-// sentence says that n tasks have this cause.
-func (c cause) sentence(n int) string {
-	switch state := display.Word(c.state); {
-	case c.reason == outdatedReason:
-		return subject(n, "still runs", "still run") + " the previous version"
-	case c.isLost:
-		return subject(n, "was", "were") + " last reported as " + state + ": " + c.reason
-	case c.reason == state: // an engine's message often only repeats the state
-		return InState(n, c.state)
-	}
-	return InState(n, c.state) + ": " + c.reason
-}
-
-// InState returns a sentence such as "2 tasks are pending" or "1 task has failed".
-func InState[N int | uint64](n N, state api.TaskState) string {
-	switch state {
-	case api.TaskState_FAILED:
-		return subject(n, "has", "have") + " failed"
-	case api.TaskState_REJECTED:
-		return subject(n, "was", "were") + " rejected"
-	case api.TaskState_SHUTDOWN:
-		return subject(n, "was", "were") + " shut down"
-	case api.TaskState_REMOVE:
-		return subject(n, "is", "are") + " being removed"
-	default:
-		return subject(n, "is", "are") + " " + display.Word(state)
-	}
-}
-
-// subject returns a number of tasks, followed by the form of a verb that agrees with it.
-func subject[N int | uint64](n N, singular, plural string) string {
-	if n == 1 {
-		return "1 task " + singular
-	}
-	return fmt.Sprintf("%d tasks %s", n, plural)
 }
 
 // needsReason reports whether a task is part of why its slot is not as it should be. newest is the slot's newest task.
@@ -117,33 +70,69 @@ func needsReason(s *api.Service, t, newest *api.Task, nodes map[string]*api.Node
 
 // Reason returns why a task does not run as the spec says. older are the earlier tasks of its slot, the newest first.
 func Reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) string {
-	return reason(s, t, older, nodes) + nextStart(t)
+	return causeOf(s, t, older, nodes).sentence([]*api.Task{t}, nodes)
 }
 
-func reason(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) string {
-	switch node := nodes[t.NodeID]; {
-	case task.Lost(t, node) && waitsForNode(s, t) && awaitsRestoredNode(s, t, node):
-		return localdata.Unheard(kinds.Node().Name(node))
-	case task.Lost(t, node) && waitsForNode(s, t):
-		return awaits(node, nodes)
-	case task.Lost(t, node):
-		return fmt.Sprintf("node %s is down", kinds.Node().Name(node))
+func causeOf(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) cause {
+	switch {
+	case task.Lost(t, nodes[t.NodeID]):
+		return whyLost(s, t, nodes)
 	case task.Running(t):
-		return outdatedReason
+		return cause{one: "still runs the previous version", several: "still run the previous version"}
 	case task.StoppedServing(t):
-		return EarlyExit(t) + "; the restart condition does not restart it"
+		return ending(t).then("The restart condition does not restart it", "The restart condition does not restart them")
 	case task.Final(t):
-		return reported(t) + "; " + whyFinal(t)
+		return whyFinal(t)
 	case task.Ended(t):
-		return reported(t)
+		return ending(t)
 	}
-	if home := nodes[t.SlotState.GetHome()]; s.Spec.Sticky && task.Unplaced(t) && home.GetStatus().State == api.NodeStatus_DOWN {
-		return awaits(home, nodes)
+
+	home := nodes[t.SlotState.GetHome()]
+	if s.Spec.Sticky && task.Unplaced(t) && home.GetStatus().State == api.NodeStatus_DOWN {
+		return awaits(inState(t.Status.State), home, nodes)
 	}
 	if IsPaused(s.UpdateStatus) && t.SlotState.GetWait() == api.SlotState_PREDECESSOR && slices.ContainsFunc(older, task.Live) {
-		return "waiting for the update to continue, before the previous task is stopped"
+		return inState(t.Status.State).waiting("for the update to continue, before the previous task is stopped")
 	}
 	return whyNotStarted(t, older, nodes)
+}
+
+// whyLost describes a task whose node is down.
+func whyLost(s *api.Service, t *api.Task, nodes map[string]*api.Node) cause {
+	node, state := nodes[t.NodeID], display.Word(t.Status.State)
+	c := cause{one: "was last reported as " + state, several: "were last reported as " + state}
+
+	switch {
+	case waitsForNode(s, t) && awaitsRestoredNode(s, t, node):
+		return c.because(localdata.Unheard(kinds.Node().Name(node)))
+	case waitsForNode(s, t):
+		return awaits(c, node, nodes)
+	}
+	c.rest = fmt.Sprintf(", but node %s is down", kinds.Node().Name(node))
+	return c
+}
+
+// Ending says how a task has ended, as the predicate of a sentence, such as "has failed with exit code 1".
+func Ending(t *api.Task) string {
+	c := ending(t)
+	return c.one + c.rest
+}
+
+func ending(t *api.Task) cause {
+	code, rest, hasCode := display.ExitCode(t.Status.Err)
+	switch {
+	case task.NeverHealthy(t), display.IsUnhealthy(t.Status.Err):
+		return cause{one: "failed its health check and was stopped", several: "failed their health checks and were stopped"}
+	case task.StoppedServing(t):
+		return did(EarlyExit(t))
+	case task.Complete(t) && t.Status.Err == "":
+		return did("exited with code 0")
+	case task.Failed(t) && hasCode:
+		c := inState(t.Status.State)
+		c.rest = " with exit code " + code + rest
+		return c
+	}
+	return asReported(t)
 }
 
 // EarlyExit says why it is a failure that a task has exited with 0, for a task that has stopped serving.
@@ -158,55 +147,58 @@ func EarlyExit(t *api.Task) string {
 }
 
 // whyNotStarted returns what a task waits for.
-func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) string {
+func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) cause {
+	c := inState(t.Status.State)
 	switch waitOf(t, older, nodes) {
 	case api.SlotState_RESTART_DELAY:
-		if len(older) > 0 && older[0].Status.Err != "" {
-			return "waiting for the restart delay; the previous task ended with: " + older[0].Status.Err
+		// People think of a slot as one task that starts again, so what has happened to the previous task is the news.
+		if len(older) > 0 && task.Exited(older[0]) {
+			return ending(older[0]).then("It starts again after the restart delay", "They start again after the restart delay")
 		}
-		return "waiting for the restart delay"
+		return c.waiting("for the restart delay")
 	case api.SlotState_PREDECESSOR:
-		return "waiting for the previous task to stop"
+		return c.waiting("for the previous task to stop")
 	case api.SlotState_NODE_DOWN:
 		for _, o := range older {
 			if task.Lost(o, nodes[o.NodeID]) {
-				return awaits(nodes[o.NodeID], nodes)
+				return awaits(c, nodes[o.NodeID], nodes)
 			}
 		}
-		return cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls")
+		return c.because(cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls"))
 	}
 	return whyEngineWaits(t, older)
 }
 
 // whyEngineWaits returns what a task waits for that the managers do not hold back.
-func whyEngineWaits(t *api.Task, older []*api.Task) string {
+func whyEngineWaits(t *api.Task, older []*api.Task) cause {
 	// An engine reports a task as running only once its container is healthy. It waits for that even if it cannot run the check.
 	isStarting := t.Status.State == api.TaskState_STARTING
 	test := t.Spec.GetContainer().GetHealthcheck().GetTest()
 	isUnknownTest := len(test) > 0 && !slices.Contains([]string{"CMD", "CMD-SHELL", "NONE"}, test[0])
 
-	switch {
+	switch c := inState(t.Status.State); {
 	case t.Status.Err != "":
-		return t.Status.Err
+		return c.because(t.Status.Err)
 	case isStarting && isUnknownTest:
-		return fmt.Sprintf("its health check never runs, because the test begins with %q instead of CMD, CMD-SHELL or NONE", test[0])
+		return c.because(fmt.Sprintf("the health check never runs, because its test begins with %q instead of CMD, CMD-SHELL or NONE", test[0]))
 	case t.SlotState.GetReplaces() != "" && task.Assigned(t):
-		return "waiting for its image and its container, before the previous task is stopped"
+		return c.waiting("for the image and the container, before the previous task is stopped")
 	case isStarting && len(test) == 0:
-		return "waiting for its container to start, and to pass the image's health check if there is one" + afterFailure(t, older)
+		return afterFailure(c.waiting("for the container to start, and to pass the image's health check if there is one"), t, older)
 	case isStarting && test[0] != "NONE":
-		return "waiting for its health check to pass" + afterFailure(t, older)
+		return afterFailure(c.waiting("for the health check to pass"), t, older)
 	}
-	return reported(t)
+	return asReported(t)
 }
 
-// afterFailure returns the error of a task's predecessor, if that had the same spec. A service that never becomes healthy spends most of
+// afterFailure adds how a task's predecessor has failed, if that had the same spec. A service that never becomes healthy spends most of
 // its time starting.
-func afterFailure(t *api.Task, older []*api.Task) string {
+func afterFailure(c cause, t *api.Task, older []*api.Task) cause {
 	if len(older) == 0 || !task.Failed(older[0]) || older[0].Status.Err == "" || !older[0].Spec.Equal(&t.Spec) {
-		return ""
+		return c
 	}
-	return "; the previous task ended with: " + older[0].Status.Err
+	end := ending(older[0])
+	return c.then("The previous task "+end.one+end.rest, "The previous tasks "+end.several+end.rest)
 }
 
 // waitOf returns why a task waits. Cluster format 1 and Docker's managers do not store that, so it is inferred from the predecessor.
@@ -237,8 +229,8 @@ func awaitsRestoredNode(s *api.Service, t *api.Task, n *api.Node) bool {
 	return n.GetStatus().Unheard && localdata.Matters(&s.Spec) && !waitsAnyway
 }
 
-// awaits says that a task waits for a node. The command names the node by its ID if another one has the same hostname.
-func awaits(n *api.Node, nodes map[string]*api.Node) string {
+// awaits adds that tasks wait for a node. The command names the node by its ID if another one has the same hostname.
+func awaits(c cause, n *api.Node, nodes map[string]*api.Node) cause {
 	name := kinds.Node().Name(n)
 	argument := name
 	for _, other := range nodes {
@@ -246,38 +238,40 @@ func awaits(n *api.Node, nodes map[string]*api.Node) string {
 			argument = n.ID
 		}
 	}
-	return fmt.Sprintf("waiting for node %s, which is down (if it is gone for good: ctl node rm --force %s)", name, argument)
+
+	wayOut := "If the node is gone for good: ctl node rm --force " + argument
+	return c.waiting("for node "+name+", which is down").then(wayOut, wayOut)
 }
 
-// whyFinal returns why a task that has ended gets no successor.
-func whyFinal(t *api.Task) string {
-	switch attempts := t.SlotState.GetAttempts(); {
+// whyFinal returns how a task has ended, and why it gets no successor.
+func whyFinal(t *api.Task) cause {
+	attempts := t.SlotState.GetAttempts()
+	isDone := task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE
+
+	switch {
 	case !task.Exited(t): // it was stopped, or lost
-		return "the task will not be restarted"
-	case task.RunsOnce(t), task.Complete(t) && t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE, attempts == 0:
-		return "the restart policy does not allow a restart"
-	case attempts == 1:
-		return "gave up after 1 restart attempt"
-	default:
-		return fmt.Sprintf("gave up after %d restart attempts", attempts)
+		return ending(t).then("It will not be restarted", "They will not be restarted")
+	case task.RunsOnce(t), isDone, attempts == 0:
+		const why = "The restart policy does not allow a restart"
+		return ending(t).then(why, why)
 	}
+	why := "The managers gave up after " + display.Count(attempts, "restart attempt")
+	return ending(t).then(why, why)
 }
 
-func reported(t *api.Task) string {
-	return cmp.Or(t.Status.Err, t.Status.Message, "no reason was given")
+// asReported returns the state of a task, with its error or its message.
+func asReported(t *api.Task) cause {
+	c, state := inState(t.Status.State), display.Word(t.Status.State)
+
+	// A message often only repeats the state, as in "preparing" or "assigned to worker1".
+	if more, repeats := strings.CutPrefix(t.Status.Message, state); repeats && t.Status.Err == "" {
+		c.rest = more
+		return c
+	}
+	return c.because(cmp.Or(t.Status.Err, t.Status.Message))
 }
 
-// nextStart returns the end of a reason: when the first restart delay of some tasks is over, if that is stored.
-func nextStart(tasks ...*api.Task) string {
-	var first *types.Timestamp
-	for _, t := range tasks {
-		delayed := t.SlotState.GetWait() == api.SlotState_RESTART_DELAY && !task.Unplaced(t)
-		if at := t.SlotState.GetNextStart(); delayed && at != nil && (first == nil || at.Compare(first) < 0) {
-			first = at
-		}
-	}
-	if first == nil {
-		return ""
-	}
-	return "; the next start is at " + display.Time(first)
+// isDelayed reports whether only the restart delay holds a task back.
+func isDelayed(t *api.Task) bool {
+	return t.SlotState.GetWait() == api.SlotState_RESTART_DELAY && !task.Unplaced(t)
 }

@@ -47,8 +47,8 @@ func TestPreparedSuccessorOfAGlobalTask(t *testing.T) {
 	}
 	want := []string{
 		"1 of 1 tasks are running",
-		"1 task is preparing: waiting for its image and its container, before the previous task is stopped",
-		"1 task still runs the previous version",
+		"1 task is preparing, waiting for the image and the container, before the previous task is stopped.",
+		"1 task still runs the previous version.",
 	}
 	if got := Explain(s, tasks, nodes); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)

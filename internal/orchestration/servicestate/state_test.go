@@ -71,3 +71,30 @@ func TestStateBetweenExits(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashLoopKeepsOneState(t *testing.T) {
+	inState := func(state api.TaskState, hasRun bool) []*api.Task {
+		next, last := running("new", 1, 3), running("new", 9, 2)
+		next.Status.State = state
+		last.DesiredState, last.Status.State = api.TaskState_SHUTDOWN, api.TaskState_FAILED
+		if !hasRun {
+			last.RunningAt = nil
+		}
+		return []*api.Task{next, last}
+	}
+
+	s, at := serviceWith(nil), time.Unix(now, 0)
+	for _, state := range []api.TaskState{
+		api.TaskState_PENDING, api.TaskState_READY, api.TaskState_STARTING, api.TaskState_RUNNING, api.TaskState_FAILED,
+	} {
+		if got := Steady(s, inState(state, true), nil, at); got != Crashing {
+			t.Errorf("while the next task is %v, the service is %q", state, got)
+		}
+	}
+	if got := Steady(s, inState(api.TaskState_STARTING, false), nil, at); got != Down {
+		t.Errorf("a service whose tasks never run is %q", got)
+	}
+	if got := Of(s, inState(api.TaskState_READY, true), nil, at); got != Down {
+		t.Errorf("the metrics get %q", got)
+	}
+}

@@ -31,3 +31,15 @@ func Unsupported(t *api.Task) bool {
 	inFormat1 := t.Status.State == api.TaskState_NEW && t.Status.Err != "" && !Held(t)
 	return t.SlotState.GetWait() == api.SlotState_UNSUPPORTED || inFormat1
 }
+
+// Reserved returns the sum of the reservations of those tasks that hold resources on their nodes.
+func Reserved(tasks []*api.Task) (nanoCPUs, memory int64) {
+	for _, t := range tasks {
+		if OnNode(t) {
+			reserved := t.Spec.Resources.GetReservations()
+			nanoCPUs += reserved.GetNanoCPUs()
+			memory += reserved.GetMemoryBytes()
+		}
+	}
+	return nanoCPUs, memory
+}
