@@ -18,11 +18,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/model/id"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/leader"
@@ -44,6 +46,7 @@ type Manager struct {
 	Ahead, Latency atomic.Int64
 
 	t       testing.TB
+	options Options
 	store   *store.MemoryStore
 	files   *descriptors.Files
 	logger  *slog.Logger
@@ -74,9 +77,43 @@ func New(t testing.TB, engines ...string) *Manager {
 // NewInFormat is like New, but the cluster has the given format until Upgrade is called. The format must be at least 4.
 func NewInFormat(t testing.TB, format uint32, engines ...string) *Manager {
 	t.Helper()
-	m := &Manager{t: t, metrics: metrics.New(), logger: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
-	m.store = storetest.NewLeader(t, "m", store.Options{ClusterID: ClusterID, Clock: m.now, Confirmed: m.confirmed}).Auto(true).Store
-	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, format, engines) })
+	return NewWith(t, Options{Format: format, Engines: engines})
+}
+
+// Options describes a cluster.
+type Options struct {
+	Format  uint32
+	Engines []string // their hostnames
+
+	// Managers has the hostnames of the members, the leader first. Only their records exist. The default is one, with the name "manager".
+	Managers []string
+	// Lifelike gives objects IDs of the usual form, engines a version and a platform, and the user the name root. Otherwise, the ID of
+	// a node is its hostname.
+	Lifelike bool
+	// Register may add services, such as those that a manager passes on to engines.
+	Register func(grpc.ServiceRegistrar)
+}
+
+// engineID returns the ID of the node of an engine.
+func (o Options) engineID(hostname string) string {
+	if o.Lifelike {
+		return id.Scatter(hostname)
+	}
+	return hostname
+}
+
+// NewWith is like New, with all options.
+func NewWith(t testing.TB, o Options) *Manager {
+	t.Helper()
+	m := &Manager{t: t, options: o, metrics: metrics.New()}
+	m.logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	storeOptions := store.Options{ClusterID: ClusterID, Clock: m.now, Confirmed: m.confirmed}
+	if o.Lifelike {
+		storeOptions.NewID = repeatableIDs(m.now)
+	}
+
+	m.store = storetest.NewLeader(t, "m", storeOptions).Auto(true).Store
+	_, err := m.store.Update(t.Context(), func(tx *store.Tx) error { return found(tx, o) })
 	m.check(err)
 	m.files, err = descriptors.New()
 	m.check(err)
@@ -95,15 +132,24 @@ func NewInFormat(t testing.TB, format uint32, engines ...string) *Manager {
 	return m
 }
 
-func found(tx *store.Tx, format uint32, engines []string) error {
+// repeatableIDs returns a source of IDs that begin with the time, as those of a real manager do, but are the same in each run.
+func repeatableIDs(clock func() time.Time) func() string {
+	const timeDigits = 10
+	sequence := id.NewSequence(clock)
+	return func() string {
+		start := sequence.New()[:timeDigits]
+		return start + id.Scatter(start)[timeDigits:]
+	}
+}
+
+func found(tx *store.Tx, o Options) error {
 	spec := rules.DefaultClusterSpec()
 	spec.Controllers = true
-	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: format, Spec: spec})
-	self := leader.NewMember("manager", "manager")
-	self.ManagerStatus = &api.ManagerStatus{Addr: "192.0.2.1:2377"}
-	nodes := []*api.Node{self}
-	for _, name := range engines {
-		nodes = append(nodes, &api.Node{ID: name, Spec: api.NodeSpec{Membership: api.NodeSpec_ACCEPTED}})
+	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: o.Format, Spec: spec})
+
+	nodes := managerNodes(o)
+	for _, name := range o.Engines {
+		nodes = append(nodes, &api.Node{ID: o.engineID(name), Spec: api.NodeSpec{Membership: api.NodeSpec_ACCEPTED}})
 	}
 	for _, n := range nodes {
 		if err == nil {

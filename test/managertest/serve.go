@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/keepalive"
 
 	"holdfast/api"
@@ -40,22 +41,12 @@ func (r reader) Read(ctx context.Context) (store.ReadTx, error) {
 	return r.store.Root(), nil
 }
 
-// cluster has only what ctl needs to choose its requests.
-type cluster struct {
-	holdfast.UnimplementedClusterServer
-	store *store.MemoryStore
-}
-
-func (c cluster) Status(context.Context, *holdfast.StatusRequest) (*holdfast.StatusResponse, error) {
-	return &holdfast.StatusResponse{ClusterID: ClusterID, Format: c.store.ClusterFormat()}, nil
-}
-
 // serve starts the servers of a process.
 func (m *Manager) serve(p *process) {
 	yes, reads := func() bool { return true }, reader{m.store}
 	calls := &call.Interceptor{
 		Methods: access.Methods(), Cluster: ClusterID, Calls: &call.Drain{}, Logger: m.logger, Leads: yes, HasLeader: yes,
-		Blocked: func(ca.Identity) error { return nil }, Position: m.store.Position,
+		Blocked: func(ca.Identity) error { return nil }, Position: m.store.Position, NodeID: managerNodes(m.options)[0].ID,
 	}
 	delay := func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 		time.Sleep(time.Duration(m.Latency.Load()))
@@ -63,6 +54,9 @@ func (m *Manager) serve(p *process) {
 	}
 	creds, err := socket.NewCredentials()
 	m.check(err)
+	if m.options.Lifelike {
+		creds = asRoot{creds}
+	}
 	server := grpc.NewServer(grpc.Creds(creds), grpc.ForceServerCodecV2(codec.New()), grpc.WaitForHandlers(true),
 		grpc.ChainUnaryInterceptor(delay, calls.Unary), grpc.ChainStreamInterceptor(calls.Stream),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}))
@@ -74,6 +68,10 @@ func (m *Manager) serve(p *process) {
 	holdfast.RegisterHomesServer(server, &controllers.Server{Store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))
+
+	if m.options.Register != nil {
+		m.options.Register(server)
+	}
 
 	p.dispatcher = dispatcher.New(dispatcher.Config{
 		Store: m.store, ClusterID: ClusterID, HasLeader: yes, Starts: func(context.Context, string) {}, Read: reads.Read,
@@ -148,3 +146,17 @@ type localConn struct {
 }
 
 func (c localConn) SyscallConn() (syscall.RawConn, error) { return c.user.SyscallConn() }
+
+// asRoot are credentials that take every user for root, so that no output depends on who runs the test.
+type asRoot struct {
+	credentials.TransportCredentials
+}
+
+func (r asRoot) ServerHandshake(conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := r.TransportCredentials.ServerHandshake(conn)
+	if peer, ok := info.(socket.Peer); ok && !peer.Inner {
+		peer.User = "root"
+		return conn, peer, err
+	}
+	return conn, info, err
+}

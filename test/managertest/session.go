@@ -53,7 +53,7 @@ func (m *Manager) connect(node, lastSession string, assign func(*api.Assignments
 		return nil, syscall.ECONNREFUSED
 	}
 	s := &Session{server: p.dispatcher}
-	caller := call.Caller{Identity: ca.Identity{Name: node, Role: ca.Worker, Cluster: ClusterID}}
+	caller := call.Caller{Identity: ca.Identity{Name: m.options.engineID(node), Role: ca.Worker, Cluster: ClusterID}}
 	s.ctx, s.end = context.WithCancelCause(call.WithCaller(p.ctx, caller))
 	ids := make(chan string, 1)
 	first := func(message *api.SessionMessage) {
@@ -64,6 +64,12 @@ func (m *Manager) connect(node, lastSession string, assign func(*api.Assignments
 	}
 	resources := &api.Resources{NanoCPUs: 64e9, MemoryBytes: 64 << 30} // so that tasks with reservations find room
 	request := &api.SessionRequest{SessionID: lastSession, Description: &api.NodeDescription{Hostname: node, Resources: resources}}
+	if m.options.Lifelike {
+		request.Description.Engine = &api.EngineDescription{
+			EngineVersion: "28.2.2", Plugins: []*api.PluginDescription{{Type: "Network", Name: "overlay"}},
+		}
+		request.Description.Platform = &api.Platform{Os: "linux", Architecture: "x86_64"}
+	}
 	go func() { s.end(s.server.Session(request, stream[*api.SessionMessage]{ctx: s.ctx, receive: first})) }()
 	select {
 	case s.id = <-ids:

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"holdfast/test/managertest"
 )
 
@@ -20,8 +22,16 @@ import (
 type Config struct {
 	Format  uint32
 	Engines []string // their hostnames, which are also their IDs
+	// Managers, Lifelike and Register are those of managertest.Options.
+	Managers []string
+	Lifelike bool
+	Register func(grpc.ServiceRegistrar)
+
 	// Stagger is the time between the steps of one engine and those of the next. If it is 0, their reports race.
 	Stagger time.Duration
+	// Unhurried makes runs repeatable: no step of an engine coincides with a timer of the manager, and the manager has finished with one
+	// report before the next arrives.
+	Unhurried bool
 
 	// Behavior returns what a container does. It is called at each step, so the answer may change.
 	Behavior func(*Container) Behavior
@@ -46,7 +56,9 @@ type Cluster struct {
 // New returns a cluster whose engines have connected. It stops when the test ends.
 func New(t testing.TB, config Config) *Cluster {
 	t.Helper()
-	c := &Cluster{Manager: managertest.NewInFormat(t, config.Format, config.Engines...), t: t, config: config}
+	c := &Cluster{t: t, config: config, Manager: managertest.NewWith(t, managertest.Options{
+		Format: config.Format, Engines: config.Engines, Managers: config.Managers, Lifelike: config.Lifelike, Register: config.Register,
+	})}
 	c.docker = &http.Client{Transport: &http.Transport{DialContext: c.Manager.DialDocker, DisableKeepAlives: true}}
 	for _, name := range config.Engines {
 		c.Engines = append(c.Engines, &Engine{Name: name, secrets: map[string]string{}, firstPulls: map[string]time.Time{}})

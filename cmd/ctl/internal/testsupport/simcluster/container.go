@@ -1,6 +1,7 @@
 package simcluster
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -18,6 +19,8 @@ type Behavior struct {
 
 	Exit     api.TaskState // FAILED or COMPLETE, if it ends by itself
 	Lifetime time.Duration // how long it runs before that
+
+	Error string // what the engine reports if it fails; by default, the exit code 1
 
 	Shutdown time.Duration // how long it takes to stop
 }
@@ -37,7 +40,7 @@ type Container struct {
 	// IsKilled makes it fail in its next step, through no fault of its program.
 	IsKilled bool
 
-	taskID                          string
+	taskID, failure                 string
 	reported                        api.TaskState
 	pullBegan, bootBegan, stopBegan time.Time
 }
@@ -68,7 +71,7 @@ func (c *Container) step(b Behavior, now time.Time) {
 	}
 
 	if c.hasEnded() {
-		c.Ended = now
+		c.Ended, c.failure = now, b.Error
 	}
 }
 
@@ -110,7 +113,7 @@ func (c *Container) status() *api.TaskStatus {
 	case api.TaskState_COMPLETE:
 		return &api.TaskStatus{State: c.State, Timestamp: timestamp(c.Ended)}
 	case api.TaskState_FAILED:
-		return &api.TaskStatus{State: c.State, Err: "task: non-zero exit (1)"}
+		return &api.TaskStatus{State: c.State, Err: cmp.Or(c.failure, "task: non-zero exit (1)")}
 	case api.TaskState_REJECTED:
 		return &api.TaskStatus{State: c.State, Err: "No such image: " + c.Image}
 	default:

@@ -32,7 +32,11 @@ type Engine struct {
 func (c *Cluster) runEngine(ctx context.Context, e *Engine) {
 	var session *managertest.Session
 	var beatAt, retryAt time.Time
-	steps := time.NewTicker(tick)
+	period, gap := tick, time.Duration(0)
+	if c.config.Unhurried {
+		period, gap = tick-1733*time.Microsecond, 13*time.Microsecond
+	}
+	steps := time.NewTicker(period)
 	defer steps.Stop()
 
 	for ; ctx.Err() == nil; <-steps.C {
@@ -53,6 +57,9 @@ func (c *Cluster) runEngine(ctx context.Context, e *Engine) {
 		var err error
 		for _, r := range c.reports(e) {
 			err = errors.Join(err, session.Report(r.TaskID, r.Status))
+			if gap > 0 {
+				time.Sleep(gap)
+			}
 		}
 		if err == nil && !time.Now().Before(beatAt) {
 			err = session.Heartbeat()
@@ -172,7 +179,11 @@ func (c *Cluster) reports(e *Engine) (all []api.UpdateTaskStatusRequest_TaskStat
 	for _, container := range e.containers {
 		if container.reported != container.State {
 			container.reported = container.State
-			all = append(all, api.UpdateTaskStatusRequest_TaskStatusUpdate{TaskID: container.taskID, Status: container.status()})
+			status := container.status()
+			if c.config.Lifelike && !container.bootBegan.IsZero() {
+				status.RuntimeStatus = &api.TaskStatus_Container{Container: &api.ContainerStatus{ContainerID: "4f2c1a9e7b3d"}}
+			}
+			all = append(all, api.UpdateTaskStatusRequest_TaskStatusUpdate{TaskID: container.taskID, Status: status})
 		}
 	}
 	return all
