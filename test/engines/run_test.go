@@ -245,7 +245,7 @@ func TestService(t *testing.T) {
 		t.Error(err)
 	}
 	ends := m.machines[0].Ctl("--socket", strings.Join(m.sockets, ","), "service", "create", "--name", "ends", "--restart-condition", "none", image, "exit")
-	if ends.Code != 1 || !strings.Contains(ends.Err, "1 task has failed: task: non-zero exit (3)") {
+	if ends.Code != 1 || !strings.Contains(ends.Err, ".1 has failed with exit code 3") {
 		t.Errorf("a service whose container ends at once: %+v", ends)
 	}
 	m.ctl("service", "rm", "web")

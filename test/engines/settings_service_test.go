@@ -74,7 +74,7 @@ func serviceSettings() []settingGroup {
 					return
 				}
 				x.eventually(func() {
-					x.has(x.ctl("service", "why", x.name), "2 tasks are ready: waiting until the service needed-one")
+					x.has(x.ctl("service", "why", x.name), ".2 are ready, waiting until the service needed-one")
 				})
 				x.want("containers", len(x.running()), 0)
 			},

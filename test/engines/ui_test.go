@@ -57,7 +57,7 @@ func TestPageThroughFailures(t *testing.T) {
 	s.sees("main", "Nothing is wrong now", "3 of 3 voting managers are up")
 
 	s.must("service", "update", "--detach", "--update-monitor", "1m", "-m", "try another mode", "--args", "exit", "web")
-	s.sees("#problems", "update failed Service web", "non-zero exit (3)")
+	s.sees("#problems", "update failed Service web", "exit code 3")
 	s.follow("Service web")
 	s.sees("#slots", "v2 1 failed", "v1 1 running")
 	s.sees("#versions", "try another mode", `"hello" → "exit"`)

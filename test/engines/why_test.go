@@ -46,11 +46,11 @@ func TestWhyItDied(t *testing.T) {
 		t.Fatalf("a relay was started: %s", names)
 	}
 
-	s.prints("service why --ask-engine web", 0, "out of memory", "limit is 32MiB")
+	s.prints("service why --ask-engine web", 0, "out of memory", "limit is 32 MiB")
 	s.prints("service why --ask-engine sick", 0, "unhealthy: the image's own health check failed with exit code 7", `<i>ill\x1b[2J`)
 
 	s.click("Ask the engine")
-	s.sees("#engine", "limit is 32MiB")
+	s.sees("#engine", "limit is 32 MiB")
 	s.click("Hide the answer")
 	s.click("Show usage")
 	s.sees("#usage", "web.1", "iB of 32MiB")
@@ -58,7 +58,7 @@ func TestWhyItDied(t *testing.T) {
 
 	s.follow("web.1")
 	s.sees("#states", "created", "assigned", "running", "failed")
-	s.sees("main", "non-zero exit (137)", log)
+	s.sees("main", "exit code 137", log)
 
 	s.open(s.page.URL + "node?id=" + s.workerID())
 	s.click("Show usage")

@@ -79,7 +79,7 @@ func TestAutolockOffNamesLockedManagers(t *testing.T) {
 		t.Errorf("with a manager down: %+v", got)
 	}
 	down.Start()
-	if got := c.Ctl("cluster", "update", "--autolock=false"); got.Code != 0 || got.Err != "" {
+	if got := c.Ctl("cluster", "update", "--autolock=false"); got.Code != 0 || got.Err != "Updated the cluster.\n" {
 		t.Errorf("with all managers: %+v", got)
 	}
 	for _, m := range c.Members {

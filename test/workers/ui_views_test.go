@@ -54,10 +54,10 @@ func TestPageShowsSettings(t *testing.T) {
 		"--health-cmd", "probe <b>", "--health-interval", "5s", "--health-retries", "2", "--mount", "type=tmpfs,target=/tmp,tmpfs-size=8m")
 
 	web := says(t, p.Get("service?name=web"), ok, "Environment LEVEL=<i>chatty", "Constraints node.labels.gpu==true",
-		"Placement at most 2 on each node", "Reservations 0.5 CPUs", "Limits 64MiB of memory", "Mounts data → /data volume, read-only",
+		"Placement at most 2 on each node", "Reservations 0.5 CPUs", "Limits 64 MiB of memory", "Mounts data → /data volume, read-only",
 		"Ports 80 → 80/tcp ingress mode any free port → 53/udp host mode", "Restart policy any delay 5s, max attempts 4",
 		"Networks back as api", "Secrets key as tls.key", "Configs settings",
-		"Health check probe <b> every 5s, unhealthy after 2 failures", "/tmp tmpfs, 8MiB")
+		"Health check probe <b> every 5s, unhealthy after 2 failures", "/tmp tmpfs, 8 MiB")
 	if strings.Index(web.HTML, `id="tasks"`) > strings.Index(web.HTML, `id="versions"`) {
 		t.Error("the versions come before the tasks")
 	}

@@ -55,6 +55,7 @@ cluster and join it again.`,
 		changes := rotate || force
 		if err == nil && changes && !detach {
 			if err = waitRotated(ctx, env, c); err == nil {
+				env.Donef("Replaced the CA.")
 				found, err = find(ctx, c)
 			}
 		}

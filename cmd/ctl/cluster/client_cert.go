@@ -123,6 +123,7 @@ func runClientCert(
 		return err
 	}
 	b := ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}
+	env.Donef("Issued a certificate for %s, with %s.", r.Name, rightsOf(r, s))
 	noteExpiry(env, b, r.TTL)
 	if dockerDir != "" {
 		return writeForDocker(env, dockerDir, b)
@@ -134,6 +135,16 @@ func runClientCert(
 		return env.Printf("Wrote %s. To use it, pass its path with --cert or in $CTL_CERT.", file)
 	}
 	return env.Printf("%s", file)
+}
+
+func rightsOf(r *holdfast.IssueCertificateRequest, s *api.ClientScope) string {
+	switch {
+	case s != nil:
+		return "only the rights of its scope"
+	case r.ReadOnly:
+		return "read-only access"
+	}
+	return "admin access"
 }
 
 // issue asks for a certificate with a scope, or without one if s is nil.

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 func newClientCertLs(env *command.Env) *cobra.Command {
@@ -53,6 +54,9 @@ A user with admin access may have saved a backup, which contains the CA key. To 
 		err := verbs.Each(args, func(arg string) error {
 			r, err := c.Access().RevokeCertificate(ctx, &holdfast.RevokeCertificateRequest{NameOrSerial: arg, Unlisted: unlisted})
 			revoked = append(revoked, r.GetRevoked()...)
+			if err == nil {
+				env.Donef("Revoked the certificates that have been issued as %s so far.", arg)
+			}
 			return err
 		})
 		if len(revoked) == 0 {
@@ -101,8 +105,9 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 		return p.JSON(all)
 	}
 	view := cli.View[certificateJSON]{
-		ID:   func(c certificateJSON) string { return cmp.Or(c.Serial, c.Name) },
-		Name: func(c certificateJSON) string { return c.Name },
+		ID:    func(c certificateJSON) string { return cmp.Or(c.Serial, c.Name) },
+		Name:  func(c certificateJSON) string { return c.Name },
+		Order: func(a, b certificateJSON) int { return display.CompareNames(a.Name, b.Name) },
 		Columns: []cli.Column[certificateJSON]{
 			{Title: "SERIAL", Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all unlisted)") }},
 			{Title: "NAME", Value: func(c certificateJSON) string { return c.Name }},

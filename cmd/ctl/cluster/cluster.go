@@ -19,8 +19,10 @@ import (
 // New returns the command "cluster" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return usage.Group("cluster", "Manage the cluster",
-		newCA(env), newClientCert(env), newCompact(env), newInspect(env), newSnapshot(env), newStatus(env), newToken(env), newUnlock(env), newUnlockKey(env), newUpdate(env),
-		newHandBack(env), newSupport(env), past.NewHistory(env, kinds.Cluster()), past.NewDiff(env, kinds.Cluster()))
+		command.WithoutOutput(newCA(env), "ctl cluster inspect"), command.WithoutJSON(newClientCert(env)),
+		command.WithoutOutput(newUnlock(env), ""), command.WithoutJSON(newUnlockKey(env)),
+		newCompact(env), newInspect(env), newSnapshot(env), newStatus(env), newToken(env), newUpdate(env),
+		command.WithoutOutput(newHandBack(env), ""), newSupport(env), past.NewHistory(env, kinds.Cluster()), past.NewDiff(env, kinds.Cluster()))
 }
 
 // update changes the settings and replaces keys. Both change and rotation may be nil.

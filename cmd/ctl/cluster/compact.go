@@ -58,5 +58,10 @@ func runCompact(ctx context.Context, env *command.Env, c *client.Client, args []
 	case cli.ID, cli.Name:
 		return env.Printf("%d", r.Floor)
 	}
+
+	defer env.Donef("Deleted the changes before revision %d. Earlier versions of specs and releases are kept.", r.Floor)
+	if env.OnlyConfirms() {
+		return nil
+	}
 	return cli.PrintTable(env.Streams.Out, []string{"FLOOR"}, [][]string{{strconv.FormatUint(r.Floor, 10)}})
 }

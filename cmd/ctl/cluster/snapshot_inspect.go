@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // snapshot is a backup, as -o json prints it.
@@ -94,7 +95,7 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 		return env.Printf("%s", file)
 	}
 	err = p.Table([]string{"CLUSTER ID", "REVISION", "TIME", "VERSION", "SIZE", "FOLLOWS"}, []string{
-		s.ClusterID, strconv.FormatUint(s.Revision, 10), at.Format(time.RFC3339), s.Version, bytesText(size), s.Follows,
+		s.ClusterID, strconv.FormatUint(s.Revision, 10), at.Format(time.RFC3339), s.Version, bytesText(p, size), s.Follows,
 	})
 	if err != nil {
 		return err
@@ -115,10 +116,13 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 		[]string{"request", strconv.Itoa(s.Requests)}, []string{"member", strconv.Itoa(s.Members)}))
 }
 
-// bytesText returns a size for people.
-func bytesText(n int64) string {
+// bytesText returns a size for people. In a pipe, it has the rounding that scripts know.
+func bytesText(p cli.Printer, n int64) string {
 	const kib, mib = 1 << 10, 1 << 20
-	if n < mib {
+	switch {
+	case p.Width > 0:
+		return display.Size(n)
+	case n < mib:
 		return fmt.Sprintf("%d KiB", (n+kib-1)/kib)
 	}
 	return fmt.Sprintf("%.1f MiB", float64(n)/mib)

@@ -148,7 +148,7 @@ func runSnapshotSave(ctx context.Context, env *command.Env, c *client.Client, fi
 	}
 	arguments := keyFlag + display.ShellFile(file)
 	if err := env.Printf("Saved revision %d to %s (%s, encrypted). To see what is in it:\n\n    ctl cluster snapshot inspect %s\n",
-		r.Header.Revision, cli.Clean(file), bytesText(size), arguments); err != nil {
+		r.Header.Revision, cli.Clean(file), bytesText(env.Printer(), size), arguments); err != nil {
 		return err
 	}
 	if len(problems) > 0 {

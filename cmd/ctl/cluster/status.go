@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -45,6 +44,9 @@ type status struct {
 	AwaitedNodes []string `json:"awaitedNodes"`
 
 	UnlockKeyPending string `json:"unlockKeyPending"`
+
+	Health    clusterstate.Health `json:"health"`
+	Tolerates int                 `json:"tolerates"` // how many more managers may fail
 }
 
 // following says how the cluster follows a Docker swarm.
@@ -80,8 +82,13 @@ type memberStatus struct {
 func newStatus(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status [flags]",
-		Short: "Show the leader, the current revision and the state of each member",
-		Args:  usage.NoArgs,
+		Short: "Show the health of the cluster, and what to do about it",
+		Long: `Show the health of the managers, the engines and the services, and what to do next. -o wide shows the details of Raft.
+
+If the managers have no leader, a terminal gets the view of the manager that answers, and the command exits with code 5.
+In a pipe, the command waits for a leader until --timeout. It then prints the tables of -o wide, and the verdict on
+standard error.`,
+		Args: usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runStatus(ctx, env, c)
 		}),
@@ -89,68 +96,49 @@ func newStatus(env *command.Env) *cobra.Command {
 }
 
 func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
-	r, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	r, err := readStatus(ctx, env, c)
 	if err != nil {
 		return err
 	}
+
 	p := env.Printer()
-	switch p.Format {
-	case cli.JSON:
+	switch {
+	case p.Format == cli.JSON:
 		return p.JSON(toJSON(r))
-	case cli.ID, cli.Name:
+	case !env.HumanOutput():
 		return env.Printf("%s", cli.Clean(r.ClusterID))
+	case p.Fits():
+		return printHealth(ctx, env, c, r)
 	}
+
+	env.Notef("%s", clusterstate.QuorumOf(r.Members).Verdict())
+	return printTables(env, r, warningsOf(ctx, env, c, r))
+}
+
+// printTables prints the status with the details of Raft.
+func printTables(env *command.Env, r *holdfast.StatusResponse, warnings []string) error {
+	p := env.Printer()
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
-	err = p.Table([]string{"CLUSTER ID", "LEADER", "TERM", "REVISION", "FLOOR", "FORMAT"},
+	err := p.Table([]string{"CLUSTER ID", "LEADER", "TERM", "REVISION", "FLOOR", "FORMAT"},
 		[]string{r.ClusterID, leaderOf(r, p), number(r.Term), number(r.Revision), number(r.Floor), number(uint64(r.Format))})
 	if err != nil {
 		return err
 	}
-	noteSwarm(env, r)
-	noteUnfed(ctx, env, c, r.UnfedEngines)
-	if problem := clusterstate.PendingKey(r.UnlockKeyPending).Problem(); problem != "" {
-		env.Notef("%s", problem)
-	}
-	noteClocks(env, r.Members)
-	noteBackups(env, r.Members)
-	noteDisks(env, r.Members)
-	noteLags(env, r.Members)
-	if r.ReplacingAuthority {
-		env.Notef("%s", rotationText(r.OutdatedNodes))
-	}
-	const warning = 80 // percent
-	switch {
-	case r.WantedTasks > r.MaxTasks:
-		env.Notef("services request %d tasks, but the limit is %d, so no more tasks are created for the largest services; "+
-			"scale them down, or raise the limit: ctl cluster update --max-tasks N", r.WantedTasks, r.MaxTasks)
-	case r.MaxTasks > 0 && 100*r.WantedTasks/r.MaxTasks >= warning:
-		env.Notef("services request %d tasks, and the limit is %d", r.WantedTasks, r.MaxTasks)
-	}
-	for _, q := range r.ResourceQuotas {
-		if q.UsedBytes >= q.QuotaBytes/100*warning {
-			env.Notef("%s", clusterstate.QuotaUse(q))
-		}
-	}
-	for _, n := range r.Networks {
-		if n.Total > 0 && 100*n.Used >= warning*n.Total {
-			env.Notef("network %s has used %d of its %d addresses; when they run out, new tasks will wait for a free address",
-				cli.Clean(n.Name), n.Used, n.Total)
-		}
+
+	for _, warning := range warnings {
+		env.Notef("%s", warning)
 	}
 	if err := env.Printf(""); err != nil {
 		return err
 	}
+
 	view := member.View()
-	for i, c := range view.Columns { // ctl member ls has these, and the first table names the leader
-		view.Columns[i].Optional = c.Title == "ADDRESS" || c.Title == "LEADER"
-	}
 	type column = cli.Column[*holdfast.Member]
-	optional := cli.Fit{Optional: true}
 	view.Columns = append(view.Columns,
-		column{Title: "MATCH", Value: func(m *holdfast.Member) string { return number(m.MatchIndex) }, Fit: optional},
+		column{Title: "MATCH", Value: func(m *holdfast.Member) string { return number(m.MatchIndex) }},
 		column{Title: "STATE", Value: (*holdfast.Member).GetState},
 		column{Title: "HASH", Value: (*holdfast.Member).GetStateHash},
-		column{Title: "FORMAT", Value: func(m *holdfast.Member) string { return number(uint64(m.Format)) }, Fit: optional})
+		column{Title: "FORMAT", Value: func(m *holdfast.Member) string { return number(uint64(m.Format)) }})
 	return cli.PrintList(p, view, r.Members)
 }
 
@@ -167,80 +155,6 @@ func leaderOf(r *holdfast.StatusResponse, p cli.Printer) string {
 	return "none"
 }
 
-// noteSwarm says how the cluster stands towards Docker's managers.
-func noteSwarm(env *command.Env, r *holdfast.StatusResponse) {
-	if f := r.Following; f != nil {
-		env.Notef("%s", followingText(f))
-	}
-	if r.HandBack != "" {
-		env.Notef("%s", clusterstate.HandBackState(r.HandBack))
-	}
-	if len(r.AwaitedNodes) > 0 {
-		env.Notef("%s", cli.Clean(clusterstate.AwaitedIn(r)))
-	}
-}
-
-func noteClocks(env *command.Env, members []*holdfast.Member) {
-	for _, m := range members {
-		if problem := clusterstate.ClockProblemOf(m); problem != "" {
-			env.Notef("manager %s: %s", cli.Clean(m.Hostname), problem)
-		}
-	}
-}
-
-// noteBackups names the managers whose scheduled backups fail.
-func noteBackups(env *command.Env, members []*holdfast.Member) {
-	for _, m := range members {
-		if reason := m.Upkeep.GetBackupError(); reason != "" {
-			env.Notef("manager %s cannot make backups: %s", m.Hostname, reason)
-		}
-	}
-}
-
-// noteLags names the managers that are behind.
-func noteLags(env *command.Env, members []*holdfast.Member) {
-	for _, m := range members {
-		if m.Upkeep.GetBehind() {
-			env.Notef("manager %s is behind the leader, and sends its clients to other managers; check its disk", cli.Clean(m.Hostname))
-		}
-	}
-}
-
-// noteDisks names the managers that lack disk space, or soon will.
-func noteDisks(env *command.Env, members []*holdfast.Member) {
-	for _, m := range members {
-		if problem := diskProblem(m.Upkeep.GetDisk()); problem != "" {
-			env.Notef("manager %s: %s", cli.Clean(m.Hostname), problem)
-		}
-	}
-}
-
-func diskProblem(d *holdfast.DiskState) string {
-	const mebibyte = 1 << 20
-	sizes := fmt.Sprintf("%d MiB are free, and %d MiB are needed", d.GetFreeBytes()/mebibyte, (d.GetNeededBytes()+mebibyte-1)/mebibyte)
-	switch {
-	case d.GetLacksInodes():
-		return "its disk has run out of inodes, and counts as full; while a majority lacks space, writes that add data are refused"
-	case d.GetFreeBytes() < d.GetNeededBytes():
-		return "the next snapshot does not fit on its disk: " + sizes + "; while a majority lacks space, writes that add data are refused"
-	case d.GetFreeBytes() < 2*d.GetNeededBytes():
-		return "its disk will soon be too small for a snapshot: " + sizes
-	}
-	return ""
-}
-
-func followingText(f *holdfast.Following) string {
-	text := fmt.Sprintf("this cluster follows the Docker swarm %s, and has recorded the swarm's Raft log up to entry %d",
-		cli.Clean(f.Swarm), f.Index)
-	switch {
-	case !f.Member:
-		return text + "; the follower is not connected to the swarm, so new changes are not recorded"
-	case f.Leader == "":
-		return text + "; the follower has no contact with the swarm's leader"
-	}
-	return text + "; the swarm's leader is " + cli.Clean(f.Leader)
-}
-
 func toJSON(r *holdfast.StatusResponse) status {
 	s := status{
 		ClusterID: r.ClusterID, Leader: r.Leader, Term: r.Term, Revision: r.Revision, Floor: r.Floor, Hash: r.Hash, Format: r.Format,
@@ -248,6 +162,8 @@ func toJSON(r *holdfast.StatusResponse) status {
 		WantedTasks: r.WantedTasks, MaxTasks: r.MaxTasks, HandBack: r.HandBack, UnfedEngines: append([]string{}, r.UnfedEngines...),
 		AwaitedNodes: append([]string{}, r.AwaitedNodes...), UnlockKeyPending: r.UnlockKeyPending,
 	}
+	quorum := clusterstate.QuorumOf(r.Members)
+	s.Health, s.Tolerates = quorum.Health(), quorum.Tolerates()
 	if f := r.Following; f != nil {
 		s.Following = &following{Swarm: f.Swarm, Index: f.Index, Member: f.Member, Leader: f.Leader}
 	}

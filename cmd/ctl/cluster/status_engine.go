@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"slices"
 	"time"
@@ -12,21 +13,21 @@ import (
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/internal/terminal/cli"
 )
 
-// noteUnfed names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left or
+// unfedWarnings names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left or
 // is stopped, so ctl asks the engine of this machine.
-func noteUnfed(ctx context.Context, env *command.Env, c *client.Client, names []string) {
+func unfedWarnings(ctx context.Context, env *command.Env, c *client.Client, names []string) (all []string) {
 	if own, ok := askOwnEngine(ctx, env, names); ok {
 		if problem := departureOf(ctx, c, own.Swarm); problem != "" {
-			env.Notef("the manager engine of this machine, %s, %s", cli.Clean(own.Name), problem)
+			all = append(all, fmt.Sprintf("the manager engine of this machine, %s, %s", own.Name, problem))
 			names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == own.Name })
 		}
 	}
 	if len(names) > 0 {
-		env.Notef("%s", cli.Clean(clusterstate.Unfed(names)))
+		all = append(all, clusterstate.Unfed(names))
 	}
+	return all
 }
 
 // askOwnEngine returns what the engine of this machine says about itself, if it runs and has one of some hostnames.

@@ -54,6 +54,12 @@ func runToken(ctx context.Context, env *command.Env, c *client.Client, args []st
 	if err != nil {
 		return err
 	}
+	if rotate && len(args) == 0 {
+		env.Donef("Replaced both join tokens.")
+	} else if rotate {
+		env.Donef("Replaced the join token for %ss.", args[0])
+	}
+
 	if found.RootCA.JoinTokens.Size() == 0 && c.User() != "" {
 		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to read the join tokens", c.User())
 	}

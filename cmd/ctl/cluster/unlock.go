@@ -57,6 +57,7 @@ func newUnlockKey(env *command.Env) *cobra.Command {
 			if _, err := update(ctx, c, nil, &api.KeyRotation{ManagerUnlockKey: true}); err != nil {
 				return err
 			}
+			env.Donef("Replaced the unlock key.")
 		}
 		return printUnlockKey(ctx, env, c)
 	})

@@ -118,7 +118,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if o.given(flagAutolock) && !o.autolock {
 		confirmUnlocked(ctx, env, c, updated.Meta.Version.Index)
 	}
-	if err := command.PrintCreated(env, kinds.Cluster(), updated); err != nil || !o.autolock {
+	if err := command.PrintDone(env, kinds.Cluster(), updated, "Updated %s."); err != nil || !o.autolock {
 		return err
 	}
 	if env.HumanOutput() {

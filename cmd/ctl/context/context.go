@@ -19,7 +19,7 @@ import (
 // New returns the command "context" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return usage.Group("context", "Manage contexts, which are named connections to remote clusters",
-		newCreate(env), newLs(env), newRm(env), newUse(env))
+		command.WithoutJSON(newCreate(env)), newLs(env), command.WithoutJSON(newRm(env)), command.WithoutJSON(newUse(env)))
 }
 
 func newCreate(env *command.Env) *cobra.Command {
@@ -44,7 +44,7 @@ The certificate is copied into the context, so you can delete the original file.
 				return err
 			}
 			env.WarnOfOverriddenContext(args[0])
-			return env.Printf("%s", args[0])
+			return env.PrintName(args[0], "Created context %s, which is now the current context.")
 		}),
 	}
 }
@@ -59,7 +59,7 @@ func newUse(env *command.Env) *cobra.Command {
 				return err
 			}
 			env.WarnOfOverriddenContext(args[0])
-			return env.Printf("%s", args[0])
+			return env.PrintName(args[0], "The current context is now %s.")
 		}),
 	}
 }
@@ -75,7 +75,7 @@ func newRm(env *command.Env) *cobra.Command {
 				if err := env.Contexts().Remove(name); err != nil {
 					return err
 				}
-				if err := env.Printf("%s", name); err != nil {
+				if err := env.PrintName(name, "Removed context %s."); err != nil {
 					return err
 				}
 			}
@@ -118,16 +118,19 @@ func newLs(env *command.Env) *cobra.Command {
 					{Title: "CURRENT", Value: func(e entry) string { return map[bool]string{true: "*"}[e.Current] }},
 					{Title: "ADDRESSES", Value: func(e entry) string { return strings.Join(e.Addrs, ",") }},
 					{Title: "USER", Value: func(e entry) string { return e.User }},
-					{Title: "EXPIRES", Value: expires},
+					{Title: "EXPIRES", Value: func(e entry) string { return expires(e, env.Printer()) }},
 				},
 			}, all)
 		}),
 	}
 }
 
-func expires(e entry) string {
-	if e.Expires.IsZero() {
+func expires(e entry, p cli.Printer) string {
+	switch {
+	case e.Expires.IsZero():
 		return ""
+	case p.Width > 0:
+		return cli.ShortTime(e.Expires, p.Now)
 	}
 	return e.Expires.Local().Format(time.DateTime)
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // logLevel is the level of one manager, as -o json prints it.
@@ -83,13 +84,17 @@ func runLogLevel(ctx context.Context, env *command.Env, c *client.Client, only, 
 	if len(errs) > 0 {
 		return errs
 	}
+	if level != "" {
+		env.Donef("Set the log level of %s to %s.", display.Count(len(levels), "manager"), level)
+	}
 	return nil
 }
 
 func levelView() cli.View[logLevel] {
 	id := func(l logLevel) string { return strconv.FormatUint(l.RaftID, 10) }
 	name := func(l logLevel) string { return l.Hostname }
-	return cli.View[logLevel]{ID: id, Name: name, Columns: []cli.Column[logLevel]{
+	order := func(a, b logLevel) int { return display.CompareNames(a.Hostname, b.Hostname) }
+	return cli.View[logLevel]{ID: id, Name: name, Order: order, Columns: []cli.Column[logLevel]{
 		{Title: "RAFT ID", Value: id, Fit: cli.Fit{Where: cli.InFull}},
 		{Title: "HOSTNAME", Value: name},
 		{Title: "LEVEL", Value: func(l logLevel) string { return cmp.Or(l.Level, "unknown") }},

@@ -14,12 +14,14 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // New returns the command "member" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	return usage.Group("member", "Manage the members of the Raft group, which are the managers",
-		newLs(env), newLogLevel(env), newRm(env), newUpdate(env), newMoveLeader(env))
+		newLs(env), newLogLevel(env),
+		command.WithoutJSON(newRm(env)), command.WithoutJSON(newUpdate(env)), command.WithoutJSON(newMoveLeader(env)))
 }
 
 // View returns the columns of a list of members. -q prints raft IDs, and -o name prints hostnames.
@@ -32,8 +34,9 @@ func View() cli.View[*holdfast.Member] {
 		return c
 	}
 	return cli.View[*holdfast.Member]{
-		ID:   raftID,
-		Name: (*holdfast.Member).GetHostname,
+		ID:    raftID,
+		Name:  (*holdfast.Member).GetHostname,
+		Order: func(a, b *holdfast.Member) int { return display.CompareNames(a.Hostname, b.Hostname) },
 		Columns: []cli.Column[*holdfast.Member]{
 			with(cli.Fit{Where: cli.InFull}, column("RAFT ID", raftID)),
 			with(cli.Fit{Where: cli.InFull}, column("NODE ID", (*holdfast.Member).GetNodeID)),

@@ -64,7 +64,7 @@ func printLeader(ctx context.Context, env *command.Env, c *client.Client) error 
 	}
 	for _, m := range st.Members {
 		if m.RaftID == st.Leader {
-			return env.Printf("%s", m.Hostname)
+			return env.PrintName(m.Hostname, "The leader is now %s.")
 		}
 	}
 	return nil

@@ -10,7 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/verbs"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 func newRm(env *command.Env) *cobra.Command {
@@ -45,12 +45,12 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, args []strin
 			return err
 		}
 		if r.NewUnlockKey {
-			env.Notef("the unlock key is being rotated because %s knew it; "+
-				"the old key works until you retrieve the new one: ctl cluster unlock-key", m.Hostname)
+			env.Notef("warning: the unlock key is being rotated, because %s knew it; the old key stops working when somebody first retrieves "+
+				"the new one, so do that now, and store it: ctl cluster unlock-key", m.Hostname)
 		}
 		if env.Quiet() {
 			return env.Printf("%d", m.RaftID)
 		}
-		return env.Printf("%s", cli.Clean(arg))
+		return env.PrintName(arg, "Removed manager %s from the Raft group, which now has "+display.Count(len(members)-1, "member")+".")
 	})
 }

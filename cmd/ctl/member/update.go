@@ -55,5 +55,5 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, name, ad
 		env.Notef("%s now uses the new address; "+
 			"\"ctl member ls\" will show it once a leader has reached the manager at that address", m.Hostname)
 	}
-	return env.Printf("%s", cli.Clean(name))
+	return env.PrintName(name, "Changed the address of manager %s.")
 }

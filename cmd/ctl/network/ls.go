@@ -19,18 +19,22 @@ func list(ctx context.Context, env *command.Env, c *client.Client, networks []ki
 	}
 	p, view := env.Printer(), command.ViewOf(kinds.Network())
 	if p.Format == "" || p.Format == cli.Table {
-		r, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
+		addresses, err := addressColumn(ctx, c, networks)
 		if err != nil {
 			return err
 		}
-		used := map[string]string{}
-		for _, n := range r.Networks {
-			used[n.ID] = fmt.Sprintf("%d/%d", n.Used, n.Total)
-		}
 		const place = 4 // after ID, NAME, DRIVER and SUBNETS
-		view.Columns = slices.Insert(view.Columns, place, cli.Column[kinds.Object]{
-			Title: "ADDRESSES", Value: func(o kinds.Object) string { return used[o.GetID()] },
-		})
+		view.Columns = slices.Insert(view.Columns, place, addresses...)
 	}
 	return cli.PrintList(p, view, networks)
+}
+
+// addressColumn implements listing.Ls.Computed.
+func addressColumn(ctx context.Context, c *client.Client, _ []kinds.Object) ([]cli.Column[kinds.Object], error) {
+	r, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
+	used := map[string]string{}
+	for _, n := range r.GetNetworks() {
+		used[n.ID] = fmt.Sprintf("%d/%d", n.Used, n.Total)
+	}
+	return []cli.Column[kinds.Object]{{Title: "ADDRESSES", Value: func(o kinds.Object) string { return used[o.GetID()] }}}, err
 }

@@ -16,7 +16,7 @@ import (
 func New(env *command.Env) *cobra.Command {
 	return usage.Group("network", "Manage networks",
 		newCreate(env),
-		listing.Ls{Kind: kinds.Network(), Print: list}.New(env),
+		listing.Ls{Kind: kinds.Network(), Print: list, Computed: addressColumn}.New(env),
 		verbs.NewInspect(env, kinds.Network()),
 		past.NewHistory(env, kinds.Network()),
 		past.NewDiff(env, kinds.Network()),

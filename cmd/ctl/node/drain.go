@@ -57,7 +57,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 		e, err := o.edit(ctx, c)
 		if err == nil {
-			ids, err = setAvailability(ctx, env, c, e, args)
+			ids, err = setAvailability(ctx, env, c, e, args, "Draining %s.")
 		}
 		return err
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
@@ -115,21 +115,23 @@ activated nodes, run "ctl service rebalance NAME…".`,
 		Example: "  ctl node activate worker-1",
 		Args:    usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			_, err := setAvailability(ctx, env, c, edit{availability: new(api.NodeSpec_ACTIVE)}, args)
+			_, err := setAvailability(ctx, env, c, edit{availability: new(api.NodeSpec_ACTIVE)}, args, "Activated %s.")
 			return err
 		}),
 	}
 }
 
 // setAvailability changes the nodes one by one, and continues after an error. It returns the IDs of those that it has changed.
-func setAvailability(ctx context.Context, env *command.Env, c *client.Client, e edit, args []string) (ids []string, err error) {
+func setAvailability(
+	ctx context.Context, env *command.Env, c *client.Client, e edit, args []string, sentence string,
+) (ids []string, err error) {
 	err = verbs.Each(args, func(arg string) error {
 		n, err := setOne(ctx, c, arg, e)
 		if err != nil {
 			return err
 		}
 		ids = append(ids, n.ID)
-		return command.PrintCreated(env, kinds.Node(), n)
+		return command.PrintDone(env, kinds.Node(), n, sentence)
 	})
 	return ids, err
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
@@ -94,7 +95,7 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 	if err != nil {
 		return err
 	}
-	return command.PrintCreated(env, kinds.Node(), succeedFormerNodes(ctx, env, c, n))
+	return command.PrintDone(env, kinds.Node(), succeedFormerNodes(ctx, env, c, n), "The engine has joined the cluster as %s.")
 }
 
 // untilManager waits until an engine's socket serves the swarm.
@@ -235,5 +236,5 @@ func runLeaveEngine(ctx context.Context, env *command.Env, c *client.Client, hos
 	if _, err := c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: id, Force: true}); err != nil {
 		return err
 	}
-	return env.Printf("%s", id)
+	return verbs.PrintRemoved(env, id, id, "The engine has left the cluster.")
 }

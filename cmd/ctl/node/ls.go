@@ -18,7 +18,7 @@ import (
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	cmd := listing.Ls{Kind: kinds.Node(), Print: printNodes}.New(env)
+	cmd := listing.Ls{Kind: kinds.Node(), Print: printNodes, Computed: computeVotes}.New(env)
 	cmd.Long = `List nodes.
 
 A manager and the engine on its machine are two nodes. The table shows them in one row, with the ID of the engine's
@@ -49,13 +49,33 @@ func printNodes(ctx context.Context, env *command.Env, c *client.Client, objects
 		rows = append(rows, n)
 	}
 	view := command.ViewOf(kinds.Node())
-	view.Columns = append(view.Columns, cli.Column[kinds.Object]{Title: "VOTES", Value: func(o kinds.Object) string {
-		if n, _ := o.(*api.Node); votes(n, members.Members) {
+	view.Columns = append(view.Columns, votesColumn(members.Members), cli.Column[kinds.Object]{
+		Title: "ENGINE", Value: command.Of(engineOf), Fit: cli.Fit{Where: cli.OnlyFitted},
+	})
+	return cli.PrintList(env.Printer(), view, rows)
+}
+
+// computeVotes implements listing.Ls.Computed.
+func computeVotes(ctx context.Context, c *client.Client, _ []kinds.Object) ([]cli.Column[kinds.Object], error) {
+	members, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
+	return []cli.Column[kinds.Object]{votesColumn(members.GetMembers())}, err
+}
+
+func votesColumn(members []*holdfast.Member) cli.Column[kinds.Object] {
+	return cli.Column[kinds.Object]{Title: "VOTES", Value: command.Of(func(n *api.Node) string {
+		if votes(n, members) {
 			return "yes"
 		}
 		return "no"
-	}})
-	return cli.PrintList(env.Printer(), view, rows)
+	})}
+}
+
+// engineOf returns the version of a machine's engine. A manager without one looks like any other node, but runs no tasks.
+func engineOf(n *api.Node) string {
+	if version := n.Description.GetEngine().GetEngineVersion(); version != "" || kinds.IsWorker(n) {
+		return version
+	}
+	return "none"
 }
 
 // noteHeld explains the status of the nodes that have not connected since the takeover.

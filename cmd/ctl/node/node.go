@@ -24,6 +24,7 @@ func New(env *command.Env) *cobra.Command {
 		newDrain(env),
 		newActivate(env),
 		newPs(env),
+		newDescribe(env),
 		newRm(env),
 		newReplace(env),
 		newJoinEngine(env),

@@ -41,13 +41,14 @@ If both nodes have a label, the value of the new node is kept.`,
 			}
 			if len(pair) == 1 { // runbooks run this command after join-engine, which may have done its work
 				env.Notef("the engine's former node is already gone, so nothing was changed")
-				return command.PrintCreated(env, kinds.Node(), pair[0])
+				return command.PrintChanged(env, kinds.Node(), pair[0])
 			}
 			n, err := replace(ctx, env, c, pair[0], pair[1])
 			if err != nil {
 				return err
 			}
-			return command.PrintCreated(env, kinds.Node(), n)
+			return command.PrintDone(env, kinds.Node(), n, "The former node %[2]s is replaced by %[1]s, which has its labels but not its data.",
+				kinds.Node().Name(pair[0]))
 		}),
 	}
 }

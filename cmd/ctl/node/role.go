@@ -112,7 +112,10 @@ func newRole(env *command.Env, verb, short string, e *edit) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return command.PrintCreated(env, kinds.Node(), n)
+				if *e.role == api.NodeRole_WORKER {
+					return command.PrintDone(env, kinds.Node(), n, "Demoted %s to a worker.")
+				}
+				return command.PrintDone(env, kinds.Node(), n, "Promoted %s to a manager engine, which accepts swarm commands but has no vote.")
 			})
 		}),
 	}

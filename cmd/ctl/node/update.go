@@ -74,7 +74,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	for _, warning := range warnings {
 		env.Notef("warning: %s", warning)
 	}
-	return command.PrintCreated(env, kinds.Node(), n)
+	return command.PrintDone(env, kinds.Node(), n, "Updated %s.")
 }
 
 // setOne changes a node.

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 type homeOptions struct {
@@ -92,13 +93,16 @@ func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Cl
 	var returning *rollout.Return
 	switch {
 	case o.accept && len(r.Slots) == 0:
-		env.Notef("nothing to accept: no such task has left its data")
-	case o.back && servicespec.IsJob(&s.Spec):
+		env.Notef("nothing to accept: the tasks are where their data is")
+	case o.accept:
+		env.Donef("Accepted the new home of %s of service %s.", display.Count(len(r.Slots), "task"), s.Spec.Annotations.Name)
+	case servicespec.IsJob(&s.Spec):
 		env.Notef("the next run of %s goes back to its data", s.Spec.Annotations.Name)
-	case o.back:
+	default:
+		env.Donef("Sending %s of service %s back to the earlier data.", display.Count(len(r.Slots), "task"), s.Spec.Annotations.Name)
 		returning = &rollout.Return{ServiceID: s.ID, Slots: r.Slots}
 	}
-	return returning, command.PrintCreated(env, kinds.Service(), s)
+	return returning, command.PrintChanged(env, kinds.Service(), s)
 }
 
 // slotHome is a row of "ctl service home".

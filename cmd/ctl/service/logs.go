@@ -31,7 +31,7 @@ func newLogs(env *command.Env) *cobra.Command {
 	return Logs(env, findLogs, &cobra.Command{
 		Use:   "logs [flags] SERVICE|TASK",
 		Short: "Show the logs of a service or task",
-		Long: `Show the logs of a service or task.
+		Long: `Show the logs of a service or task. A slot, such as web.1, stands for all tasks that it has had so far.
 
 Without --follow, the lines of all tasks are printed in the order of their times, once all have arrived. Beyond 16 MiB,
 they wait in a temporary file. If that cannot be written, or reaches 1 GiB, they are sorted in parts, with a warning.
@@ -64,7 +64,7 @@ func Logs(env *command.Env, find LogFinder, cmd *cobra.Command) *cobra.Command {
 	fs.BoolVar(&o.noTrunc, "no-trunc", false, "do not truncate task IDs")
 	fs.BoolVar(&o.noTaskIDs, "no-task-ids", false, "do not show task IDs")
 	fs.BoolVar(&o.noResolve, "no-resolve", false, "show the IDs of services and nodes instead of their names")
-	return cmd
+	return command.WithoutOutput(cmd, "")
 }
 
 func (o *logsOptions) run(ctx context.Context, env *command.Env, c *client.Client, arg string) error {
@@ -160,6 +160,17 @@ func findLogs(ctx context.Context, c *client.Client, arg string) (*api.LogSelect
 	if !errkind.Is(err, errkind.NotFound) {
 		return nil, 0, err
 	}
+
+	// In a crash loop, the newest task of a slot has not printed anything yet.
+	inSlot, err := command.TasksNamed(ctx, c, arg)
+	if err != nil || len(inSlot) > 0 {
+		selector := &api.LogSelector{}
+		for _, t := range inSlot {
+			selector.TaskIDs = append(selector.TaskIDs, t.ID)
+		}
+		return selector, 1, err
+	}
+
 	t, err := command.Resolve(ctx, c, kinds.Task(), arg)
 	if errkind.Is(err, errkind.NotFound) {
 		err = errkind.New(errkind.NotFound, "not found").On("service or task", arg)

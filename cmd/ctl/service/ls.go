@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/docker"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/model/kinds"
@@ -24,7 +25,7 @@ import (
 )
 
 func newLs(env *command.Env) *cobra.Command {
-	return listing.Ls{Kind: kinds.Service(), Print: Print}.New(env)
+	return listing.Ls{Kind: kinds.Service(), Print: Print, Computed: computeColumns}.New(env)
 }
 
 // Print prints a list of services. A table also shows the number of running tasks and, if some are missing, why.
@@ -33,10 +34,7 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	if !env.HumanOutput() && env.Template() == "" {
 		return cli.PrintList(p, view, services)
 	}
-	statuses, err := rollout.StatusesOf(ctx, c, services)
-	if err != nil {
-		return err
-	}
+
 	confirmed, err := countsAreConfirmed(ctx, c)
 	if err != nil {
 		return err
@@ -44,28 +42,79 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	if !confirmed {
 		env.Notef("the cluster was handed back to Docker, so the engines no longer report their tasks here; see: ctl cluster status")
 	}
+	if p.Fits() && confirmed && env.Template() == "" {
+		return printForPeople(ctx, p, c, services)
+	}
+
+	statuses, err := rollout.StatusesOf(ctx, c, services)
+	if err != nil {
+		return err
+	}
 	if env.Template() != "" {
 		return docker.Services(statuses).PrintObjects(p, env.Template(), services)
 	}
+
 	const place = 3 // after ID, NAME and MODE
-	view.Columns = slices.Insert(view.Columns, place, cli.Column[kinds.Object]{
-		Title: "REPLICAS", Value: func(o kinds.Object) string { return replicas(o, statuses[o.GetID()], confirmed) },
-	})
+	counts, note := statusColumns(services, statuses, confirmed)
+	view.Columns = slices.Insert(view.Columns, place, counts)
+	if slices.ContainsFunc(services, func(o kinds.Object) bool { return note.Value(o) != "" }) {
+		view.Columns = append(view.Columns, note)
+	}
+	return cli.PrintList(p, view, services)
+}
+
+func printForPeople(ctx context.Context, p cli.Printer, c *client.Client, objects []kinds.Object) error {
+	nodes, err := rollout.NodesByID(ctx, c)
+	if err != nil {
+		return err
+	}
+
+	services := make([]*api.Service, len(objects))
+	for i, o := range objects {
+		services[i], _ = o.(*api.Service)
+	}
+	all, err := glance.OfServices(ctx, c, services, nodes)
+	if err != nil {
+		return err
+	}
+	return glance.PrintServices(p, all)
+}
+
+// computeColumns implements listing.Ls.Computed.
+func computeColumns(ctx context.Context, c *client.Client, services []kinds.Object) ([]cli.Column[kinds.Object], error) {
+	confirmed, err := countsAreConfirmed(ctx, c)
+	var statuses map[string]*rollout.Status
+	if err == nil {
+		statuses, err = rollout.StatusesOf(ctx, c, services)
+	}
+
+	// A row shows a service as it was in its event, even if it has been scaled or removed since.
+	for _, o := range services {
+		s, _ := o.(*api.Service)
+		if status := statuses[s.ID]; status != nil && s.Spec.GetReplicated() != nil {
+			status.DesiredTasks = s.Spec.GetReplicated().Replicas
+		}
+	}
+
+	counts, note := statusColumns(services, statuses, confirmed)
+	return []cli.Column[kinds.Object]{counts, note}, err
+}
+
+// statusColumns returns the columns REPLICAS and NOTE.
+func statusColumns(services []kinds.Object, statuses map[string]*rollout.Status, confirmed bool) (counts, note cli.Column[kinds.Object]) {
 	notes := map[string]string{}
 	for id, status := range statuses {
-		if status.Note != "" && confirmed {
+		if confirmed {
 			notes[id] = status.Note
 		}
 	}
 	addUpdates(notes, services)
 	addRuns(notes, services)
 	addLeftData(notes, services)
-	if len(notes) > 0 {
-		view.Columns = append(view.Columns, cli.Column[kinds.Object]{
-			Title: "NOTE", Value: func(o kinds.Object) string { return notes[o.GetID()] },
-		})
-	}
-	return cli.PrintList(p, view, services)
+
+	counts.Title, counts.Value = "REPLICAS", func(o kinds.Object) string { return replicas(o, statuses[o.GetID()], confirmed) }
+	note.Title, note.Value = "NOTE", func(o kinds.Object) string { return notes[o.GetID()] }
+	return counts, note
 }
 
 // countsAreConfirmed reports whether the engines still report to this cluster. They stop when a hand-back is committed.

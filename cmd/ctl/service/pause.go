@@ -34,7 +34,7 @@ you run "ctl service resume" or change the service's task spec.`,
 				if err != nil {
 					return err
 				}
-				return env.Printf("%s paused", s.Spec.Annotations.Name)
+				return command.PrintLineOrObject(env, kinds.Service(), s, "%s paused", s.Spec.Annotations.Name)
 			})
 		}),
 	}
@@ -63,7 +63,7 @@ func newResume(env *command.Env) *cobra.Command {
 					return err
 				}
 				wait.For(s.ID)
-				return env.Printf("%s resumed", s.Spec.Annotations.Name)
+				return command.PrintLineOrObject(env, kinds.Service(), s, "%s resumed", s.Spec.Annotations.Name)
 			})
 		}),
 	}
@@ -86,7 +86,7 @@ func newPromote(env *command.Env) *cobra.Command {
 					return err
 				}
 				wait.For(s.ID)
-				return env.Printf("%s promoted", s.Spec.Annotations.Name)
+				return command.PrintLineOrObject(env, kinds.Service(), s, "%s promoted", s.Spec.Annotations.Name)
 			})
 		}),
 	}

@@ -96,7 +96,7 @@ func printBalance(env *command.Env, s *api.Service, found *holdfast.ServiceBalan
 		if len(found.Moves) == 0 {
 			return nil
 		}
-		return command.PrintCreated(env, kinds.Service(), s)
+		return command.PrintChanged(env, kinds.Service(), s)
 	}
 	name, moves := cli.Clean(s.Spec.Annotations.Name), "moves"
 	if dryRun {

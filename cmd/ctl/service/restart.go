@@ -31,7 +31,7 @@ func newRestart(env *command.Env) *cobra.Command {
 					return err
 				}
 				wait.For(s.ID)
-				return command.PrintCreated(env, kinds.Service(), s)
+				return command.PrintDone(env, kinds.Service(), s, "Restarting the tasks of %s.")
 			})
 		}),
 	}

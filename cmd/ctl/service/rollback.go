@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -71,7 +72,7 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 				return past.PrintRollbackPlan(env, s, s, stable.Number)
 			}
 			o.wait.For(s.ID)
-			return command.PrintCreated(env, kinds.Service(), s)
+			return command.PrintChanged(env, kinds.Service(), s)
 		}
 		past.Warn(env, choice.Warnings(s.Spec.Annotations.Name))
 		r.Number, r.KeepReplicas = stable.Number, true
@@ -132,7 +133,7 @@ type target struct {
 
 // Set implements pflag.Value.
 func (t *target) Set(text string) error {
-	number, err := strconv.ParseUint(text, 0, 64)
+	number, err := strconv.ParseUint(strings.TrimPrefix(text, "v"), 0, 64)
 	*t = (target{number: number, stable: text == "stable"})
 	if err != nil && !t.stable {
 		return errors.New(`must be the number of a version, or "stable"`)

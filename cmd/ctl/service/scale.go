@@ -57,7 +57,7 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 		}
 		wait.ForScaling(env, s)
 		if env.Printer().Format != "" {
-			return command.PrintCreated(env, kinds.Service(), s)
+			return command.PrintChanged(env, kinds.Service(), s)
 		}
 		return env.Printf("%s scaled to %d", cli.Clean(name), wanted[arg])
 	})

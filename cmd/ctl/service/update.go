@@ -146,10 +146,21 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err := o.awaitUpdate(ctx, env, c, updated); err != nil {
 		return err
 	}
-	if err := command.PrintCreated(env, kinds.Service(), updated); err != nil || !o.edits.fs.Changed("depends-on-add") {
+	if err := o.printUpdated(env, stored, updated); err != nil || !o.edits.fs.Changed("depends-on-add") {
 		return err
 	}
 	return noteMissing(ctx, env, c, &updated.Spec)
+}
+
+// printUpdated prints the result of an update. stored is the spec before it.
+func (o *updateOptions) printUpdated(env *command.Env, stored *api.ServiceSpec, s *api.Service) error {
+	switch {
+	case o.rollback: // NoteRollback has named the version
+		return command.PrintChanged(env, kinds.Service(), s)
+	case stored.Equal(&s.Spec):
+		return command.PrintDone(env, kinds.Service(), s, "The spec of %s is unchanged.")
+	}
+	return command.PrintDone(env, kinds.Service(), s, "Updated %s to version %d.", s.Meta.Generation)
 }
 
 // awaitUpdate chooses what the command waits for after it has updated a service.
@@ -216,7 +227,7 @@ func clearLegacyDefaults(ctx context.Context, env *command.Env, c *client.Client
 	if err != nil {
 		return err
 	}
-	return command.PrintCreated(env, kinds.Service(), updated)
+	return command.PrintDone(env, kinds.Service(), updated, "Gave %s the current defaults.")
 }
 
 // checkResolve checks the flags that pin the image. As in docker, only --image makes an update ask a registry, so that a change of

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,15 +12,16 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
 
-// Clues returns the end of a failed task's log, and the command that asks the engine if that may help. It starts no relay. It cannot fail,
+// clues returns the end of a failed task's log, and the command that asks the engine if that may help. It starts no relay. It cannot fail,
 // because the explanation before it is of use without it.
-func Clues(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+func clues(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	suspects := diagnosis.Suspects(s, tasks, nodes, time.Now())
 	if len(suspects) == 0 {
 		return nil
@@ -54,7 +56,7 @@ func askEngines(
 	if len(suspects) == 0 {
 		last := diagnosis.LastExited(tasks)
 		if last == nil {
-			return env.Printf("no engine was asked, because no task has a container that has exited or is starting")
+			return glance.PrintLines(env.Printer(), "", []string{"no engine was asked, because no task has a container that has exited or is starting"})
 		}
 		suspects = append(suspects, last)
 	}
@@ -82,13 +84,13 @@ func askEngine(ctx context.Context, env *command.Env, c *client.Client, t *api.T
 	}
 
 	heading := fmt.Sprintf("task %s on node %s (%s, %s ago):",
-		kinds.Task().Name(t), node, display.Word(t.Status.State), display.Age(kinds.InStateSince(t), env.Clock()))
+		cmp.Or(kinds.SlotName(t, n), kinds.TaskName(t)), node, display.Word(t.Status.State), display.Age(kinds.InStateSince(t), env.Clock()))
 	if err := env.Printf("\n%s", cli.Clean(heading)); err != nil {
 		return err
 	}
 
 	// The log comes first, so that the user has it even if the engine does not answer.
-	if err := PrintLines(env, "  ", logLines(ctx, c, t)); err != nil {
+	if err := glance.PrintLines(env.Printer(), "  ", logLines(ctx, c, t)); err != nil {
 		return err
 	}
 
@@ -101,5 +103,5 @@ func askEngine(ctx context.Context, env *command.Env, c *client.Client, t *api.T
 	for _, f := range findings {
 		lines = append(lines, f.Lines()...)
 	}
-	return PrintLines(env, "  ", lines)
+	return glance.PrintLines(env.Printer(), "  ", lines)
 }

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"fmt"
 	"strings"
 
 	"holdfast/api/holdfast"
@@ -22,10 +23,16 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 		return err
 	}
 	noteRemoved(env, stack, r, canRollBack)
-	if err := env.Printf("release %d", r.Release); err != nil {
-		return err
+
+	sentence := fmt.Sprintf("The current release of stack %s is %d.", stack, r.Release)
+	if r.RollbackOf != 0 {
+		sentence = fmt.Sprintf("The current release of stack %s is %d, which deploys release %d again.", stack, r.Release, r.RollbackOf)
 	}
-	return env.Printf("revision %d", r.Revision)
+	defer env.Donef("%s", sentence)
+	if env.OnlyConfirms() {
+		return nil
+	}
+	return env.Printf("release %d\nrevision %d", r.Release, r.Revision)
 }
 
 // noteRemoved names what a deployment has pruned, which docker would have left, and says how to get it back.
@@ -62,7 +69,7 @@ func printChanges(env *command.Env, changes []*holdfast.StackChange) error {
 			continue
 		}
 		changed++
-		if err := printChange(env, ch); err != nil {
+		if err := printChange(env, ch, changes); err != nil {
 			return err
 		}
 	}
@@ -72,7 +79,8 @@ func printChanges(env *command.Env, changes []*holdfast.StackChange) error {
 	return nil
 }
 
-func printChange(env *command.Env, ch *holdfast.StackChange) error {
+// printChange prints one of all changes.
+func printChange(env *command.Env, ch *holdfast.StackChange, all []*holdfast.StackChange) error {
 	switch env.Printer().Format {
 	case cli.ID:
 		return env.Printf("%s", cli.Clean(ch.ID))
@@ -80,7 +88,28 @@ func printChange(env *command.Env, ch *holdfast.StackChange) error {
 		return env.Printf("%s", cli.Clean(ch.Name))
 	}
 	kind := strings.ToLower(strings.TrimPrefix(ch.Kind.String(), "KIND_"))
-	return env.Printf("%s %s %s  %s", kind, cli.Clean(ch.Name), strings.ToLower(ch.Action.String()), cli.Clean(ch.ID))
+	line := fmt.Sprintf("%s %s %s", kind, ch.Name, strings.ToLower(ch.Action.String()))
+	if !env.Printer().Fits() {
+		return env.Printf("%s  %s", cli.Clean(line), cli.Clean(ch.ID))
+	}
+
+	// New data makes a new object, and renames the old one. Without this, both lines would seem to be the wrong way round.
+	for _, other := range all {
+		if keepsEarlierData(other, ch) {
+			line = fmt.Sprintf("%s %s has new data", kind, ch.Name)
+		} else if keepsEarlierData(ch, other) {
+			line = fmt.Sprintf("%s %s keeps the earlier data of %s", kind, ch.Name, other.Name)
+		}
+	}
+	return env.Printf("%s", cli.Clean(line))
+}
+
+// keepsEarlierData reports whether a secret or config was renamed, so that a new one could take its name.
+func keepsEarlierData(old, successor *holdfast.StackChange) bool {
+	hasData := old.Kind == holdfast.Kind_KIND_SECRET || old.Kind == holdfast.Kind_KIND_CONFIG
+	isSwap := old.Kind == successor.Kind && old.Action == holdfast.StackChange_UPDATED && successor.Action == holdfast.StackChange_CREATED
+	suffix, hasItsName := strings.CutPrefix(old.Name, successor.Name+"-")
+	return hasData && isSwap && hasItsName && len(suffix) == cli.ShortID
 }
 
 // dryRun is the output of a dry run with -o json.

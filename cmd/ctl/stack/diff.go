@@ -3,6 +3,7 @@ package stack
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -162,6 +163,13 @@ func printDiff(env *command.Env, asked *holdfast.CompareStackRequest, r *holdfas
 	if asked.Request != nil {
 		to = "files"
 	}
+
+	// The command compares in three directions, and the lines alone do not tell in which.
+	if env.HumanOutput() && env.Printer().Width > 0 && len(r.Objects) > 0 {
+		words := strings.NewReplacer("present", "the stack as it is now", "files", "the files")
+		env.Notef("Changes from %s to %s:", words.Replace(side(asked.From)), words.Replace(to))
+	}
+
 	err := past.PrintObjectDiffs(env, r.Objects, func(all []past.ObjectDiff) any {
 		return difference{Stack: asked.Name, From: side(asked.From), To: to, Revision: r.Revision, Objects: all}
 	})

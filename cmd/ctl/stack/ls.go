@@ -77,6 +77,9 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 			release("AGE", func(r *holdfast.Release) string { return display.Age(r.GetAt(), now) }),
 		},
 	}
+	view.Columns[len(view.Columns)-1].TerminalTitle = "DEPLOYED" // it is the age of the release, and not of the stack
+	view.Order = func(a, b *holdfast.Stack) int { return display.CompareNames(a.Name, b.Name) }
+
 	if slices.ContainsFunc(shown, func(s *holdfast.Stack) bool { return hasFailed(s.Release) }) {
 		view.Columns = append(view.Columns, release("FAILURE", (*holdfast.Release).GetFailure))
 	}

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/internal/model/kinds"
 )
 
 func newPromote(env *command.Env) *cobra.Command {
@@ -44,7 +45,7 @@ func runPromote(ctx context.Context, env *command.Env, c *client.Client, wait *r
 	}
 	for _, s := range held {
 		wait.For(s.ID)
-		if err := env.Printf("%s promoted", s.Spec.Annotations.Name); err != nil {
+		if err := command.PrintLineOrObject(env, kinds.Service(), s, "%s promoted", s.Spec.Annotations.Name); err != nil {
 			return err
 		}
 	}

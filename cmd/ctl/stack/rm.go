@@ -73,7 +73,7 @@ func (o *rmOptions) removeAll(ctx context.Context, env *command.Env, c *client.C
 	return verbs.Each(names, func(name string) error {
 		err := runRm(ctx, env, c, o, name)
 		if err == nil && slices.Contains(withData, name) && !env.Quiet() {
-			env.Notef("The history of %s is gone, with the record of where its data is.", name)
+			env.Notef("The volumes of %s are still on their nodes, but its releases are gone, and with them the record of which nodes those are.", name)
 		}
 		return err
 	})
@@ -95,6 +95,11 @@ func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions
 	}
 	if err := printChanges(env, r.Changes); err != nil || !env.HumanOutput() {
 		return err
+	}
+
+	defer env.Donef("Removed stack %s.", name)
+	if env.OnlyConfirms() {
+		return nil
 	}
 	return env.Printf("revision %d", r.Revision)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/docker"
@@ -44,8 +43,8 @@ func Ps(env *command.Env, cmd *cobra.Command, find func(context.Context, *client
 // printer prints lists of tasks.
 type printer struct {
 	noResolve bool
-	byName    bool              // with --format, sort as docker does
-	hostnames map[string]string // by the ID of the node
+	byName    bool                 // with --format, sort as docker does
+	nodes     map[string]*api.Node // only their names, by ID
 }
 
 func (p *printer) flags(fs *pflag.FlagSet) {
@@ -54,19 +53,17 @@ func (p *printer) flags(fs *pflag.FlagSet) {
 
 func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client, tasks []kinds.Object) error {
 	if (env.HumanOutput() || env.Template() != "") && !p.noResolve {
-		p.hostnames = map[string]string{}
-		k := kinds.Node()
-		for n, err := range command.Find(ctx, c, k, &holdfast.ListRequest{KeysOnly: true}) {
-			if err != nil {
-				return err
-			}
-			p.hostnames[n.GetID()] = k.Name(n)
+		var err error
+		if p.nodes, err = command.NodeKeys(ctx, c); err != nil {
+			return err
 		}
 	}
 	if env.Template() != "" {
 		return p.format(env, tasks)
 	}
+
 	view := command.ViewOf(kinds.Task())
+	view.Order = p.compare
 	for i, column := range view.Columns {
 		switch column.Title {
 		case "NODE":
@@ -87,12 +84,15 @@ func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client,
 	return cli.PrintList(env.Printer(), view, tasks)
 }
 
-// briefName returns SERVICE.SLOT, or SERVICE for a task without a slot, whose node has a column.
+// compare orders tasks by their slots, and within a slot the newest first.
+func (p *printer) compare(x, y kinds.Object) int {
+	a, b := asTask(x), asTask(y)
+	return cmp.Or(display.CompareNames(p.briefName(a), p.briefName(b)), cmp.Compare(b.Meta.CreatedVersion.Index, a.Meta.CreatedVersion.Index))
+}
+
+// briefName returns SERVICE.SLOT, which other commands accept.
 func (p *printer) briefName(t *api.Task) string {
-	if t.Annotations.Name != "" || t.ServiceAnnotations.Name == "" {
-		return kinds.TaskName(t)
-	}
-	return strings.TrimSuffix(p.name(t), "."+t.NodeID)
+	return cmp.Or(t.Annotations.Name, kinds.SlotName(t, p.nodes[t.NodeID]), strings.TrimSuffix(kinds.TaskName(t), "."+t.ID))
 }
 
 // format prints tasks for --format. In a table, the earlier tasks of a slot hang below the newest.
@@ -127,6 +127,11 @@ func (p *printer) name(t *api.Task) string {
 }
 
 // node returns the hostname of a task's node, or its ID if it was removed.
-func (p *printer) node(t *api.Task) string { return cmp.Or(p.hostnames[t.NodeID], t.NodeID) }
+func (p *printer) node(t *api.Task) string {
+	if n := p.nodes[t.NodeID]; n != nil {
+		return cmp.Or(kinds.Node().Name(n), t.NodeID)
+	}
+	return t.NodeID
+}
 
 func asTask(o kinds.Object) *api.Task { return o.(*api.Task) } //nolint:errcheck // it is a list of tasks

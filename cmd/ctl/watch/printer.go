@@ -2,6 +2,7 @@ package watch
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,9 +21,6 @@ import (
 // nameWidth is the initial width of the NAME column. Names that come later may be longer.
 const nameWidth = 20
 
-// maxChangedWidth limits what a terminal shows of a resource's change, since its value can have a megabyte.
-const maxChangedWidth = 80
-
 // printer prints events. It holds back the objects that existed at the start until the list of them is complete, since
 // a broken connection makes the list start over.
 type printer struct {
@@ -31,9 +29,10 @@ type printer struct {
 	differ   past.Differ
 	initial  []client.Event
 	rows     *cli.Stream // nil until the table was begun
+	narrator *narrator   // set in place of a table
 }
 
-func (p *printer) handle(ev client.Event) error {
+func (p *printer) handle(ctx context.Context, ev client.Event) error {
 	switch ev.Type {
 	case client.Present:
 		p.initial = append(p.initial, ev)
@@ -42,15 +41,19 @@ func (p *printer) handle(ev client.Event) error {
 	case client.Synced:
 		initial := p.initial
 		p.initial = nil
-		return p.print(initial...)
+		return p.print(ctx, initial...)
 	case client.Changed:
-		return p.print(ev)
+		return p.print(ctx, ev)
 	}
 	return nil
 }
 
 // print prints events, after the header of the table if they are the first.
-func (p *printer) print(events ...client.Event) error {
+func (p *printer) print(ctx context.Context, events ...client.Event) error {
+	if p.narrator != nil {
+		return p.narrator.tell(ctx, events)
+	}
+
 	out := p.env.Printer()
 	if p.rows == nil && (out.Format == "" || out.Format == cli.Table) {
 		titles := []string{"REVISION", "WHO", "ACTION", "KIND", "ID", "NAME", "CHANGED", "MESSAGE"}
@@ -90,28 +93,22 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 	case cli.ID:
 		return p.env.Printf("%s", cli.Clean(id))
 	}
-	if out.Fits() { // the name of a task ends with its ID, which would push the slot out
-		name = strings.TrimSuffix(name, "."+id)
-	}
 	what := changed(k, o, ev)
 	if r := ev.Object.GetResource(); jsonvalue.Is(r.GetPayload()) || jsonvalue.IsUnmarked(r.GetPayload()) {
 		var err error
-		if what, err = p.changedValue(r, ev.Previous.GetResource()); err != nil {
+		if what, err = changedValue(&p.differ, r, ev.Previous.GetResource()); err != nil {
 			return err
-		}
-		if out.Fits() {
-			what = cli.Cut(what, maxChangedWidth)
 		}
 	}
 	return p.rows.Print([]string{strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, what, ev.Message})
 }
 
 // changedValue returns the text in the column CHANGED for a resource with JSON: the fields that differ, or the value of a new one.
-func (p *printer) changedValue(now, before *api.Resource) (string, error) {
+func changedValue(differ *past.Differ, now, before *api.Resource) (string, error) {
 	if before == nil {
 		return command.ValueText(now.Payload), nil
 	}
-	fields, err := p.differ.Fields(before, now)
+	fields, err := differ.Fields(before, now)
 	var texts []string
 	for _, l := range past.FieldLines(fields) {
 		texts = append(texts, fmt.Sprintf("%s: %s → %s", l.Path, cmp.Or(l.Old, "(none)"), cmp.Or(l.New, "(none)")))

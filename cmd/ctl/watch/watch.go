@@ -31,6 +31,9 @@ func New(env *command.Env) *cobra.Command {
 		Long: `Print changes as they happen, for all objects or only for the given kinds:
 ` + strings.Join(command.Nouns(), ", ") + `.
 
+A terminal gets one sentence for each change that matters to people. With -o wide, and in a pipe, each change has a row
+with its revision.
+
 The watch runs until it is interrupted or until an explicit --timeout expires, and then exits with 0.
 If the connected manager fails, the watch continues on another manager without missing a change.
 With -o json, it prints one change per line.`,
@@ -58,9 +61,13 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options, ar
 	if o.previous && env.Printer().Format != cli.JSON {
 		return cli.Usagef("--previous requires -o json")
 	}
+	if env.HumanOutput() && env.Printer().Fits() {
+		p.narrator = &narrator{env: env, client: c}
+		opts.Previous = true
+	}
 	// Resources are shown with the fields that have changed.
 	opts.Previous = opts.Previous || len(opts.Kinds) == 0 || slices.Contains(opts.Kinds, holdfast.Kind_KIND_RESOURCE)
-	return command.Watch(ctx, env, c, opts, p.handle)
+	return command.Watch(ctx, env, c, opts, func(ev client.Event) error { return p.handle(ctx, ev) })
 }
 
 func (o *options) parse(ctx context.Context, c *client.Client, args []string) (client.WatchOptions, error) {

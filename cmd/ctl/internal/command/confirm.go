@@ -83,9 +83,12 @@ func withoutTimeout(ctx context.Context) context.Context {
 }
 
 // OnStandardError returns an Env that prints for people, and to standard error, so that standard output has only the result.
-func (e *Env) OnStandardError() *Env {
+func (e *Env) OnStandardError() *Env { return e.ForPeople(e.Streams.Err) }
+
+// ForPeople returns an Env that prints to out in the default format, whatever -o and -q say.
+func (e *Env) ForPeople(out io.Writer) *Env {
 	aside := *e
-	aside.Streams.Out, aside.output, aside.quiet = e.Streams.Err, cli.Output{}, false
+	aside.Streams.Out, aside.output, aside.quiet = out, cli.Output{}, false
 	return &aside
 }
 

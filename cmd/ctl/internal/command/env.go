@@ -13,11 +13,10 @@
 package command
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -59,7 +58,7 @@ type Env struct {
 	output       cli.Output
 	template     string // --format
 	noTrunc      bool
-	width        int // of the terminal, if Streams.Out is a buffer for it
+	unsorted     bool // the user has chosen the order of a list
 	quiet        bool
 	local        bool
 	debug        bool
@@ -110,7 +109,7 @@ func (e *Env) Quiet() bool { return e.quiet }
 func (e *Env) Printer() cli.Printer {
 	p := cli.Printer{
 		Out: e.Streams.Out, Format: e.output.Format, Style: e.output.Style, Encode: encoder(), Colours: e.Streams.Colours(e.Lookup),
-		Width: cmp.Or(e.width, e.Streams.TerminalWidth()), Whole: e.noTrunc,
+		Width: e.Streams.TerminalWidth(), Whole: e.noTrunc, Unsorted: e.unsorted,
 	}
 	if e.Clock != nil {
 		p.Now = e.Clock()
@@ -121,14 +120,17 @@ func (e *Env) Printer() cli.Printer {
 	return p
 }
 
-// Buffered returns a copy of the environment that prints to a buffer, with tables as wide as the terminal. It leaves out YAML and
-// templates, which Printer.Line applies when the buffer is printed.
-func (e *Env) Buffered(out *bytes.Buffer) *Env {
+// Buffered returns a copy of the environment that prints to a buffer. It leaves out YAML and templates, which Printer.Line applies when
+// the buffer is printed.
+func (e *Env) Buffered(out io.Writer) *Env {
 	env := *e
-	env.Streams.Out, env.width = out, e.Streams.TerminalWidth()
+	env.Streams.Out = out
 	env.output.YAML, env.output.Template = false, nil
 	return &env
 }
+
+// KeepOrder makes tables keep the order of their lists, even on a terminal.
+func (e *Env) KeepOrder() { e.unsorted = true }
 
 // HumanOutput reports whether the output is for people, and not JSON or a plain list of names or IDs.
 func (e *Env) HumanOutput() bool {
@@ -143,8 +145,13 @@ func (e *Env) Printf(format string, args ...any) error {
 
 // Notef prints a message for the user to standard error.
 func (e *Env) Notef(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if cli.IsTerminal(e.Streams.Err) && !cli.IsQuoted(text) {
+		text = cli.ForPeople(text, e.Clock())
+	}
+
 	// There is nowhere to report that stderr cannot be written.
-	fmt.Fprintf(e.Streams.Err, "%s\n", cli.Clean(fmt.Sprintf(format, args...))) //nolint:errcheck // see above
+	fmt.Fprintf(e.Streams.Err, "%s\n", cli.Clean(text)) //nolint:errcheck // see above
 }
 
 // Func is the body of a command.
@@ -189,6 +196,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 	if err := e.check(); err != nil {
 		return err
 	}
+	e.WarnOfIgnoredOutput(cmd)
 	if e.local && cmd.Flags().Changed("revision") {
 		return cli.Usagef("--local and --revision cannot be used together")
 	}
@@ -280,10 +288,11 @@ func (e *Env) onWrite(requestID, method, endpoint string) {
 
 // RunOffline returns a cobra RunE for a command that needs no cluster.
 func (e *Env) RunOffline(do func(args []string) error) func(*cobra.Command, []string) error {
-	return func(_ *cobra.Command, args []string) error {
+	return func(cmd *cobra.Command, args []string) error {
 		if err := e.check(); err != nil {
 			return err
 		}
+		e.WarnOfIgnoredOutput(cmd)
 		return do(args)
 	}
 }

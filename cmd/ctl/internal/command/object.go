@@ -45,6 +45,8 @@ func Nouns() []string {
 // ViewOf returns the columns that are printed for a kind.
 func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: func(o kinds.Object) string { return PrintedName(k, o) }, Wide: wideColumns(k)}
+	v.Order = func(a, b kinds.Object) int { return display.CompareNames(FullName(k, a), FullName(k, b)) }
+
 	for _, c := range k.Columns {
 		column := cli.Column[kinds.Object]{Title: c.Title, Value: c.Value}
 		switch {
@@ -52,6 +54,8 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 			column.Brief = func(o kinds.Object) string { return display.ShortImage(c.Value(o)) }
 		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
 			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
+		case c.Title == "ACTOR":
+			column.TerminalTitle = "WHO" // as in histories
 		case c.Title == "ID":
 			column.Optional = k.UniqueNames || k.Number == holdfast.Kind_KIND_RESOURCE // commands take the name as well
 		}
@@ -61,11 +65,6 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 		v.Columns = append(v.Columns, resourceColumns()...)
 	}
 	return v
-}
-
-// PrintCreated prints an object that a command created or changed, by default its ID.
-func PrintCreated(env *Env, k *kinds.Kind, o kinds.Object) error {
-	return cli.PrintCreated(env.Printer(), ViewOf(k), k.Redact(o))
 }
 
 // Unwrap returns the object that a manager sent, or an error if it is not of the kind. It removes secret data, even
@@ -105,9 +104,12 @@ func FindAs[T kinds.Object](ctx context.Context, c *client.Client, k *kinds.Kind
 	return all, nil
 }
 
-// Resolve returns the object that an argument names: see client.Client.Resolve.
+// Resolve returns the object that an argument names: see client.Client.Resolve. A task can also be named by its slot, as in web.1.
 func Resolve(ctx context.Context, c *client.Client, k *kinds.Kind, arg string) (kinds.Object, error) {
 	o, err := c.Resolve(ctx, k.Number, arg)
+	if k.Number == holdfast.Kind_KIND_TASK && errkind.Is(err, errkind.NotFound) {
+		return resolveSlot(ctx, c, arg, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func ResolveOrSelf(ctx context.Context, c *client.Client, k *kinds.Kind, arg str
 		return node, errOwn
 	}
 
-	_, answering, err := localMembers(ctx, c)
+	_, answering, err := LocalMembers(ctx, c)
 	switch {
 	case err != nil:
 		return nil, err
@@ -63,7 +63,7 @@ func selfAmongManagers(ctx context.Context, c *client.Client) (func(*api.Node) b
 	if err != nil {
 		return nil, err
 	}
-	members, self, err := localMembers(ctx, c)
+	members, self, err := LocalMembers(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -77,8 +77,8 @@ func selfAmongManagers(ctx context.Context, c *client.Client) (func(*api.Node) b
 	}, nil
 }
 
-// localMembers returns the members, and the one that has answered. That is nil if it runs release 0.7.0 or earlier.
-func localMembers(ctx context.Context, c *client.Client) (members []*holdfast.Member, answering *holdfast.Member, _ error) {
+// LocalMembers returns the members, and the one that has answered. That is nil if it runs release 0.7.0 or earlier.
+func LocalMembers(ctx context.Context, c *client.Client) (members []*holdfast.Member, answering *holdfast.Member, _ error) {
 	var trailer metadata.MD
 	r, err := c.Cluster().Members(client.ReadLocal(ctx), &holdfast.MembersRequest{}, grpc.Trailer(&trailer))
 	if err != nil {

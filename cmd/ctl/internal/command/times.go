@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/duration"
 )
 
 // ParseTime returns the time that an argument stands for: today, yesterday, 2h (ago), 3d, 15:04, 2006-01-02, or one that docker takes.
@@ -53,12 +54,7 @@ func parseAge(text string) (time.Duration, bool) {
 	if strings.EqualFold(text, "yesterday") {
 		return day, true
 	}
-	for unit, length := range map[string]time.Duration{"d": day, "w": 7 * day} {
-		if n, err := strconv.ParseUint(strings.TrimSuffix(text, unit), 10, 13); err == nil && strings.HasSuffix(text, unit) {
-			return time.Duration(n) * length, true //nolint:gosec // at most 13 bits
-		}
-	}
-	d, err := time.ParseDuration(text)
+	d, err := duration.Parse(text)
 	return d, err == nil && d >= 0 && text != "0" // docker takes 0 for the beginning of 1970
 }
 

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/host/textfile"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // Spec is the part that the specs of secrets and configs have in common.
@@ -101,13 +102,19 @@ func NewRotate(env *command.Env, k *kinds.Kind) *cobra.Command {
 			if k.Number == holdfast.Kind_KIND_CONFIG {
 				users = holdfast.Selector{ConfigIDs: users.SecretIDs}
 			}
+			used := 0
 			for s, err := range command.Find(ctx, c, kinds.Service(), &holdfast.ListRequest{Selector: users}) {
 				if err != nil {
 					return err
 				}
 				wait.For(s.GetID())
+				used++
 			}
-			return command.PrintCreated(env, k, now)
+
+			if now.GetID() == old.GetID() {
+				return command.PrintDone(env, k, now, "Nothing was changed, because %s already has this data.")
+			}
+			return command.PrintDone(env, k, now, "Rotated %s, for %s.", display.Count(used, "service"))
 		}),
 	}
 	wait.AddFlag(cmd.Flags())

@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,7 +21,7 @@ import (
 )
 
 func newSchema(env *command.Env) *cobra.Command {
-	cmd := usage.Group("schema", "Manage the JSON Schemas of kinds", newSchemaSet(env), newSchemaShow(env), newSchemaRm(env))
+	cmd := usage.Group("schema", "Manage the JSON Schemas of kinds", newSchemaSet(env), command.WithoutNames(newSchemaShow(env)), newSchemaRm(env))
 	cmd.Long = `Manage the JSON Schemas of kinds. The managers refuse a value that does not match the schema of its kind.
 
 A schema is a part of the extension that defines the kind, so "ctl extension history" shows its changes.`
@@ -58,7 +59,7 @@ The command fails if stored resources do not match the schema, and names them.`,
 			if err != nil {
 				return err
 			}
-			return command.PrintCreated(env, kinds.Extension(), e)
+			return command.PrintDone(env, kinds.Extension(), e, "Set the schema of %s.")
 		})(cmd, args)
 	}
 	return cmd
@@ -97,6 +98,9 @@ func newSchemaShow(env *command.Env) *cobra.Command {
 			if e.Schema == nil {
 				return errkind.New(errkind.NotFound, "has no schema").On(kinds.Extension().Noun, e.Annotations.Name)
 			}
+			if p := env.Printer(); p.YAML || p.Template != nil {
+				return p.JSON(json.RawMessage(e.Schema.JSON))
+			}
 			return env.Printf("%s", escapeControls(e.Schema.JSON))
 		}),
 	}
@@ -129,7 +133,7 @@ func newSchemaRm(env *command.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return command.PrintCreated(env, kinds.Extension(), e)
+			return command.PrintDone(env, kinds.Extension(), e, "Removed the schema of %s.")
 		}),
 	}
 }

@@ -48,10 +48,10 @@ func New(env *command.Env) *cobra.Command {
 		stack.New(env),
 		watch.New(env),
 		diff.New(env),
-		lock.New(env),
-		ui.New(env),
+		command.WithoutOutput(lock.New(env), ""),
+		command.WithoutOutput(ui.New(env), ""),
 		version.New(env),
-		complete.New(env),
+		command.WithoutOutput(complete.New(env), ""),
 	)
 	for _, k := range kinds.All() {
 		if !slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == k.Noun }) {

@@ -86,7 +86,12 @@ func (o *cpOptions) run(ctx context.Context, c *client.Client, args []string) (e
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return transfer(ctx)
+
+	if err := transfer(ctx); err != nil || args[1] == "-" {
+		return err
+	}
+	o.env.Donef("Copied %s to %s.", args[0], args[1])
+	return nil
 }
 
 // stat describes a path in the container. With follow, it describes the target of a link, and returns the target's path.

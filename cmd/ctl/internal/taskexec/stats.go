@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 func (n noun) newStats() *cobra.Command {
@@ -30,19 +31,32 @@ func (n noun) newStats() *cobra.Command {
 			if len(answers) == 0 {
 				return err
 			}
-			return cmp.Or(cli.PrintList(n.env.Printer(), statsView(), answers), err)
+			return cmp.Or(cli.PrintList(n.env.Printer(), statsView(n.env.Printer().Width > 0), answers), err)
 		}),
 	}
 }
 
-func statsView() cli.View[*answer[container.StatsResponse]] {
+// sizes returns the text for two sizes, such as what was received and what was sent.
+type sizes func(a, b uint64) string
+
+func statsView(onTerminal bool) cli.View[*answer[container.StatsResponse]] {
+	// Scripts get the units of docker stats.
+	var memory, traffic sizes = inBinaryUnits, inDecimalUnits
+	if onTerminal {
+		memory = func(a, b uint64) string { return display.Size(a) + " / " + display.Size(b) }
+		traffic = memory
+	}
+
 	column := func(title string, value func(*container.StatsResponse) string) cli.Column[*answer[container.StatsResponse]] {
 		return cli.Column[*answer[container.StatsResponse]]{
-			Title: title, Value: func(a *answer[container.StatsResponse]) string { return value(&a.Result) },
+			Title: title, Value: func(a *answer[container.StatsResponse]) string { return value(&a.Result) }, Fit: cli.Fit{Whole: true},
 		}
 	}
 	return viewOf(
-		column("CPU %", cpuUsage), column("MEM USAGE / LIMIT", memoryUsage), column("NET I/O", networkIO), column("BLOCK I/O", blockIO),
+		column("CPU %", cpuUsage),
+		column("MEM USAGE / LIMIT", func(s *container.StatsResponse) string { return memory(memoryUsage(s)) }),
+		column("NET I/O", func(s *container.StatsResponse) string { return traffic(networkIO(s)) }),
+		column("BLOCK I/O", func(s *container.StatsResponse) string { return traffic(blockIO(s)) }),
 		column("PIDS", func(s *container.StatsResponse) string { return fmt.Sprint(s.PidsStats.Current) }),
 	)
 }
@@ -52,28 +66,31 @@ func cpuUsage(s *container.StatsResponse) string {
 	return fmt.Sprintf("%.2f%%", 100*diagnosis.UsageOf(s).CPUs)
 }
 
-func memoryUsage(s *container.StatsResponse) string {
+func memoryUsage(s *container.StatsResponse) (used, limit uint64) {
 	u := diagnosis.UsageOf(s)
-	return units.BytesSize(float64(u.Memory)) + " / " + units.BytesSize(float64(u.MemoryLimit))
+	return u.Memory, u.MemoryLimit
 }
 
-func networkIO(s *container.StatsResponse) string {
-	var received, sent uint64
+func networkIO(s *container.StatsResponse) (received, sent uint64) {
 	for _, n := range s.Networks {
 		received, sent = received+n.RxBytes, sent+n.TxBytes
 	}
-	return inAndOut(received, sent)
+	return received, sent
 }
 
-func blockIO(s *container.StatsResponse) string {
+func blockIO(s *container.StatsResponse) (read, written uint64) {
 	bytes := map[string]uint64{}
 	for _, entry := range s.BlkioStats.IoServiceBytesRecursive {
 		bytes[strings.ToLower(entry.Op)] += entry.Value
 	}
-	return inAndOut(bytes["read"], bytes["write"])
+	return bytes["read"], bytes["write"]
 }
 
-func inAndOut(in, out uint64) string {
+func inBinaryUnits(a, b uint64) string {
+	return units.BytesSize(float64(a)) + " / " + units.BytesSize(float64(b))
+}
+
+func inDecimalUnits(a, b uint64) string {
 	const digits = 3
-	return units.HumanSizeWithPrecision(float64(in), digits) + " / " + units.HumanSizeWithPrecision(float64(out), digits)
+	return units.HumanSizeWithPrecision(float64(a), digits) + " / " + units.HumanSizeWithPrecision(float64(b), digits)
 }

@@ -46,7 +46,7 @@ type noun struct {
 }
 
 func (n noun) commands() []*cobra.Command {
-	return []*cobra.Command{n.newExec(), n.newCp(), n.newTop(), n.newStats()}
+	return []*cobra.Command{command.WithoutOutput(n.newExec(), ""), command.WithoutOutput(n.newCp(), ""), n.newTop(), n.newStats()}
 }
 
 func (n noun) isService() bool { return n.name == "service" }

@@ -73,7 +73,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	return command.PrintCreated(env, kinds.Volume(), v)
+	return command.PrintDone(env, kinds.Volume(), v, "Updated %s.")
 }
 
 // nodeOf returns the ID of the node that a flag names, or "" if the flag is empty. Only the volume knows a node that was removed.

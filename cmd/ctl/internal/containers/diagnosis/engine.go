@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/go-units"
 	"github.com/moby/moby/api/types/container"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/containers"
+	"holdfast/internal/terminal/display"
 )
 
 const (
@@ -89,7 +89,7 @@ func (i *inspection) memory() Finding {
 	case i.HostConfig.Memory == 0:
 		return Finding{Text: killed + "which has no memory limit, so the node itself ran out"}
 	}
-	return Finding{Text: killed + "whose memory limit is " + units.BytesSize(float64(i.HostConfig.Memory))}
+	return Finding{Text: killed + "whose memory limit is " + display.Size(i.HostConfig.Memory)}
 }
 
 // health ignores the container's health status, because an engine calls every container unhealthy once it has stopped.

@@ -52,7 +52,7 @@ func TestAskEngine(t *testing.T) {
 	}
 
 	for name, c := range map[string]struct{ answer, want string }{
-		"a kill at the limit":         {`{"State":{"OOMKilled":true},"HostConfig":{"Memory":16777216}}`, "memory limit is 16MiB"},
+		"a kill at the limit":         {`{"State":{"OOMKilled":true},"HostConfig":{"Memory":16777216}}`, "memory limit is 16 MiB"},
 		"a kill without a limit":      {`{"State":{"OOMKilled":true}}`, "the node itself ran out"},
 		"neither a kill nor a check":  {`{"State":{"Health":null}}`, "no out-of-memory kill\nthe container has no health check"},
 		"a failed check":              {checked(3, failed), "unhealthy: the image's own health check failed with exit code 1"},

@@ -39,7 +39,7 @@ func (f Finding) Lines() []string {
 
 	lines := []string{f.Text}
 	for _, line := range f.Output {
-		lines = append(lines, "| "+line)
+		lines = append(lines, cli.Quote+line)
 	}
 	return lines
 }
@@ -57,7 +57,7 @@ func LogEnd(ctx context.Context, c LogReader, t *api.Task) (f Finding, _ error) 
 			return f, err
 		}
 		for _, m := range reply.Messages {
-			f.Text = "the log of task " + kinds.Task().Name(t) + " ends with:"
+			f.Text = "the log of task " + shortName(t) + " ends with:"
 			f.Output = appendOutput(f.Output, string(m.Data), maxLine)
 		}
 	}
@@ -71,4 +71,13 @@ func appendOutput(lines []string, text string, width int) []string {
 		lines = append(lines, cli.Cut(strings.TrimRight(line, "\r\n"), width))
 	}
 	return lines[max(0, len(lines)-shownLines):]
+}
+
+// shortName returns the name of a task with the beginning of its ID, as the lines of "ctl service logs" have it.
+func shortName(t *api.Task) string {
+	name, endsWithID := strings.CutSuffix(kinds.TaskName(t), t.ID)
+	if !endsWithID {
+		return name
+	}
+	return name + t.ID[:min(len(t.ID), cli.ShortID)]
 }

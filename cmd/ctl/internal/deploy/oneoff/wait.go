@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/api"
@@ -16,6 +15,7 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 const (
@@ -116,7 +116,7 @@ func checkPlacement(job *api.Service, t *api.Task, waited time.Duration) error {
 	case t == nil:
 		return unplacedError("its job has no task; check whether the cluster's controllers are turned off")
 	}
-	return unplacedError(strings.Join(progress.Explain(job, []*api.Task{t}, nil), "; "))
+	return unplacedError(display.OneLine(progress.Explain(job, []*api.Task{t}, nil)))
 }
 
 // awaitStop returns when the container of a removed job has stopped.

@@ -24,7 +24,7 @@ func (w *waiter) noteRollbacks(ctx context.Context, c *client.Client, since uint
 	}
 
 	for _, s := range w.sorted() {
-		if progress.WasRolledBack(s.now) && s.now.Meta.SpecVersion.Index > since {
+		if progress.WasRolledBack(s.now) && s.now.Meta.SpecVersion.Index > max(since, s.since) {
 			past.NoteAutomaticRollback(ctx, w.env, c, s.now)
 		}
 	}

@@ -50,7 +50,8 @@ func (w *waiter) canaryStageError() error {
 func (w *waiter) noteCanaries() {
 	var names []string
 	for _, s := range w.sorted() {
-		if !s.awaitsPromotion() || s.scaling != nil || w.env.Quiet() {
+		isAwaitedChange := s.scaling == nil && s.leaves == nil // neither a scaling nor a drain needs a promotion
+		if !s.awaitsPromotion() || !isAwaitedChange || w.env.Quiet() {
 			continue
 		}
 		names = append(names, s.name)

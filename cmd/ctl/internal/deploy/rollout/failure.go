@@ -16,6 +16,9 @@ import (
 // fail ends waiting with a short error, and with details that say which tasks do not run and why.
 func (s *service) fail(nodes map[string]*api.Node, why string) {
 	hint := "the service was left as it is; for details: ctl service ps %[1]s"
+	if progress.WasRolledBack(s.now) {
+		hint = "the service has its previous spec again; for details: ctl service ps %[1]s"
+	}
 	if s.lastFailed() != nil {
 		hint = "to see the logs: ctl service logs %[1]s"
 	}

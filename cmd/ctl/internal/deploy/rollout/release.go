@@ -30,7 +30,8 @@ func (r *release) judge() (over bool, news string, err error) {
 	case now == nil || now.Uninstalled:
 		return true, "", r.error("was removed before its outcome was known", "to see what is left: ctl stack history %s", r.stack)
 	case now.SucceededAt != nil && r.failed != nil:
-		return true, "", r.error("has failed: "+r.failed.Failure, "the stack is back at release %d, as release %d", now.RollbackOf, now.Number)
+		return true, "", r.error("has failed: "+r.failed.Failure,
+			"the stack is back at release %d, which was deployed again as release %d", now.RollbackOf, now.Number)
 	case now.SucceededAt != nil:
 		return true, "", nil
 	case now.Failure != "" && r.failed != nil:

@@ -47,7 +47,7 @@ func TestRelease(t *testing.T) {
 		"back": {
 			all:  []api.Release{{Number: 2, Failure: "no room", Atomic: true}, {Number: 3, RollbackOf: 1, SucceededAt: done}},
 			news: "release 2 has failed; rolling back to release 1",
-			err:  "release 2 has failed: no room", hint: "the stack is back at release 1, as release 3",
+			err:  "release 2 has failed: no room", hint: "the stack is back at release 1, which was deployed again as release 3",
 		},
 		"not back, with a rotation": {
 			all: []api.Release{

@@ -3,7 +3,6 @@ package rollout
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/api"
@@ -45,7 +44,7 @@ func (r *Return) Wait(ctx context.Context, env *command.Env, c *client.Client) e
 		onTheWay, astray := r.count(s, tasks, nodes)
 		patience := busyFactor * env.Timeout()
 		if astray > 0 || onTheWay > 0 && patience > 0 && time.Since(began) >= patience {
-			return errkind.New(errkind.Invalid, "is not back at its data: %s", strings.Join(progress.Explain(s, tasks, nodes), "; ")).
+			return errkind.New(errkind.Invalid, "is not back at its data: %s", display.OneLine(progress.Explain(s, tasks, nodes))).
 				On(kinds.Service().Noun, s.Spec.Annotations.Name)
 		}
 		if onTheWay == 0 {

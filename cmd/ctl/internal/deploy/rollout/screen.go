@@ -124,23 +124,29 @@ func (d *screen) tasks(s *service, nodes map[string]*api.Node, last bool) []stri
 	return lines
 }
 
-// redraw replaces the lines on the terminal. It leaves out those that do not fit.
+// redraw replaces the lines on the terminal. It breaks those that are too long, and leaves out those for which there is no room.
 func (d *screen) redraw(lines []string) {
-	lines = lines[:min(len(lines), max(d.height-1, 1))]
+	var rows []string
+	for _, line := range lines {
+		wrapped := cli.Wrap(cli.Clean(cli.ForPeople(line, time.Now())), "", "  ", d.width-1)
+		for row := range strings.Lines(wrapped) {
+			rows = append(rows, cli.Cut(strings.TrimSuffix(row, "\n"), max(d.width-1, 1))) // a word may be longer than a row
+		}
+	}
+	rows = rows[:min(len(rows), max(d.height-1, 1))]
+
 	if d.drawn > 0 {
 		d.write(fmt.Sprintf("\x1b[%dA\x1b[J", d.drawn)) // up, and erase to the end
 	}
-	for i, line := range lines {
-		if text := []rune(cli.Clean(line)); len(text) >= d.width {
-			lines[i] = string(text[:max(d.width-2, 0)]) + "…"
-		}
-	}
-	d.print(lines)
-	d.drawn = len(lines)
+	d.print(rows)
+	d.drawn = len(rows)
 }
 
 // note prints a message above what is shown next.
 func (d *screen) note(text string) {
+	if d.height > 0 {
+		text = cli.ForPeople(text, time.Now())
+	}
 	d.drawn = 0
 	d.print([]string{text})
 }

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -197,7 +198,11 @@ func (s *service) awaitsPromotion() bool { return progress.AwaitsPromotion(s.now
 // judgeDelay gives up a service that will not run as wanted, or that does not get on.
 func (s *service) judgeDelay(now time.Time, nodes map[string]*api.Node, timeout time.Duration) time.Time {
 	if progress.IsPaused(s.now.UpdateStatus) && !s.awaitsPromotion() && s.scaling == nil {
-		s.fail(nodes, "its update is paused")
+		why := "its update is paused"
+		if progress.HasFailed(s.now.UpdateStatus) {
+			why += ", because it has failed"
+		}
+		s.fail(nodes, why)
 		return now
 	}
 	if s.keepsExiting() {
@@ -264,28 +269,26 @@ func (s *service) sorted() []*api.Task {
 	return all
 }
 
-// lines returns a line for each task that stands for its slot: its slot or node, and its state.
+// lines returns a sentence for each task that stands for its slot.
 func (s *service) lines(nodes map[string]*api.Node) (all []string) {
-	wanted := s.count(nodes).Wanted
 	for slot := range progress.Slots(s.sorted()) {
 		for i, t := range slot {
-			if !task.Current(t) {
-				continue
+			isAsWanted := progress.IsGood(s.now, t, nodes) || (task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t))
+			switch {
+			case !task.Current(t):
+			case isAsWanted:
+				all = append(all, cmp.Or(kinds.SlotName(t, nodes[t.NodeID]), "1 task")+" is "+display.Word(t.Status.State)+".")
+			default:
+				all = append(all, progress.Reason(s.now, t, slot[i+1:], nodes))
 			}
-			place := fmt.Sprintf("%d/%d", t.Slot, wanted)
-			if t.Slot == 0 {
-				place = t.NodeID
-				if n := nodes[t.NodeID]; n != nil {
-					place = kinds.Node().Name(n)
-				}
-			}
-			line := place + ": " + display.Word(t.Status.State)
-			runs := task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t)
-			if why := progress.Reason(s.now, t, slot[i+1:], nodes); why != display.Word(t.Status.State) && !runs {
-				line += ": " + why
-			}
-			all = append(all, line)
 		}
 	}
+
+	// The slots of a global service are sorted by the IDs of their nodes so far.
+	slices.SortStableFunc(all, func(a, b string) int {
+		nameA, _, _ := strings.Cut(a, " ")
+		nameB, _, _ := strings.Cut(b, " ")
+		return display.CompareNames(nameA, nameB)
+	})
 	return all
 }

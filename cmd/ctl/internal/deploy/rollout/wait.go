@@ -26,6 +26,7 @@ const Help = `The command then waits until the service is stable: its tasks have
 by default). After a crash, they must also outlast the task that crashed. The command fails if tasks keep exiting, or
 if there is no progress for twice the --timeout. While an engine is pulling an image or starting a task, the limit is
 10 times the --timeout. --wait-timeout limits the whole wait. The change remains in effect even if the wait fails.
+After --detach, you can still wait with "ctl service wait".
 
 For an update with canaries, the command succeeds once the update is held, and prints the next step.
 
@@ -39,18 +40,20 @@ tasks keep exiting, or if the stack makes no progress for 10 minutes. The manage
 command is waiting; see "ctl stack history".
 
 --timeout limits only the requests that make the change. To limit the wait, use --wait-timeout. When that time is up,
-the command exits with code 1, and the release continues.
+the command exits with code 1, and the release continues. After --detach, you can still wait with "ctl stack wait".
 
 If updates are held after their canaries, the command succeeds. The release stays pending until you run
 "ctl stack promote".`
 
 // Wait makes a command wait for the services that it has changed, unless --detach is given.
 type Wait struct {
-	detach  bool
-	limit   time.Duration // --wait-timeout
-	ids     []string
-	scaled  []*api.Service // those of ids for which only a scaling is waited for
-	asked   []*api.Service // those of ids that got a new spec, as they were stored
+	detach bool
+	limit  time.Duration // --wait-timeout
+	ids    []string
+	scaled []*api.Service // those of ids for which only a scaling is waited for
+	asked  []*api.Service // those of ids that got a new spec, as they were stored
+	// madeAt has the revisions of the changes that earlier commands have made, by the ID of the service.
+	madeAt  map[string]uint64
 	stack   string
 	release uint64
 	// releaseAsOf is the revision of the response that named the release. If the release had already succeeded at that revision, the
@@ -62,6 +65,11 @@ type Wait struct {
 // AddFlag adds --detach and --wait-timeout.
 func (w *Wait) AddFlag(fs *pflag.FlagSet) {
 	fs.BoolVarP(&w.detach, "detach", "d", false, "do not wait for the tasks")
+	w.AddLimitFlag(fs)
+}
+
+// AddLimitFlag adds only --wait-timeout.
+func (w *Wait) AddLimitFlag(fs *pflag.FlagSet) {
 	duration.Var(fs, &w.limit, "wait-timeout", 0,
 		"fail if the wait for the tasks takes longer than this; the change continues (default: no limit)")
 }
@@ -165,6 +173,9 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 	}
 	for _, s := range w.asked {
 		waiter.services[s.ID].asked = s
+	}
+	for id, revision := range w.madeAt {
+		waiter.services[id].since, since = revision, min(since, revision)
 	}
 
 	err := waiter.run(limited, c)

@@ -248,6 +248,9 @@ func (w *waiter) set(o kinds.Object, removed bool, now time.Time) {
 		}
 		if s.name == o.ID { // it is seen for the first time
 			s.name, s.rollingBack = o.Spec.Annotations.Name, progress.IsRollback(o.UpdateStatus)
+			if w.release == nil && progress.WasRolledBack(o) && o.Meta.SpecVersion.Index > s.since {
+				s.rollingBack = false // the managers have already taken the change back
+			}
 			s.runs = servicespec.JobRuns(o) && servicespec.LastJobRun(o).DueAt == nil
 			if w.release != nil {
 				s.asked = o

@@ -58,7 +58,7 @@ func TestWait(t *testing.T) {
 				later()
 				c.change(newTask("b", 2, running))
 			},
-			took: 55 * time.Second, says: "web: 1 task is preparing: no reason was given\nweb: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
+			took: 55 * time.Second, says: "web: 1 task is preparing.\nweb: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
 		},
 		"no tasks": {play: func(c *cluster) { c.has(web(0)) }, says: "web: 0 out of 0 tasks\n"},
 		"scaled down": {
@@ -93,14 +93,14 @@ func TestWait(t *testing.T) {
 			},
 			took: 6 * time.Second,
 			err: "service web: did not converge: its tasks keep exiting; 0 of 1 tasks are running; " +
-				"1 task is ready: waiting for the restart delay; the previous task ended with: exit code 1",
+				"1 task has failed: exit code 1. It starts again after the restart delay",
 		},
 		"a missing dependency": {
 			play: func(c *cluster) {
 				c.has(web(1), with(newTask("a", 1, api.TaskState_NEW), api.TaskState_READY,
 					"waiting until the service db is running: there is no service db"))
 			},
-			took: 5 * time.Minute, err: "0 of 1 tasks are running; 1 task is new: waiting until the service db is running: there is no service db",
+			took: 5 * time.Minute, err: "0 of 1 tasks are running; 1 task is new, waiting until the service db is running: there is no service db",
 		},
 		"work that is done once": {
 			play: func(c *cluster) {
@@ -129,7 +129,7 @@ func TestWait(t *testing.T) {
 				s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: "task a failed"}
 				c.has(s, old(newTask("a", 1, running)))
 			},
-			err: "its update is paused; 1 of 1 tasks are running; task a failed; 1 task still runs the previous version",
+			err: "its update is paused, because it has failed; 1 of 1 tasks are running; task a failed; 1 task still runs the previous version",
 		},
 		"an update that is rolled back": {
 			play: func(c *cluster) {
@@ -304,7 +304,7 @@ func TestInterrupt(t *testing.T) {
 	})
 }
 
-// On a terminal, the lines are replaced and cut.
+// On a terminal, the lines are replaced. Long ones are broken, as far as there is room.
 func TestTerminal(t *testing.T) {
 	var out bytes.Buffer
 	d := &screen{out: &out, width: 20, height: 5}
@@ -313,20 +313,21 @@ func TestTerminal(t *testing.T) {
 	}}
 	s.now.Spec.Update = &api.UpdateConfig{Monitor: types.DurationProto(time.Second)}
 	d.show(time.Now(), []*service{s}, nil, false)
-	if want := "overall progress: …\n1/2: running\n2/2: pending: no r…\n"; out.String() != want {
+	if want := "overall progress: 1\n  out of 2 tasks\n1 task is running.\n1 task is pending:\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 	out.Reset()
 	s.tasks["b"].Status = api.TaskStatus{State: running}
 	d.width = 80
 	d.show(time.Now(), []*service{s}, nil, false)
-	if want := "\x1b[3A\x1b[Joverall progress: 2 out of 2 tasks\n1/2: running\n2/2: running\nverify: the tasks must stay up for 1s\n"; out.String() != want {
+	const both = "1 task is running.\n1 task is running.\n"
+	if want := "\x1b[4A\x1b[Joverall progress: 2 out of 2 tasks\n" + both + "verify: the tasks must stay up for 1s\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 	out.Reset()
 	other := &service{name: "api", now: web(1), tasks: map[string]*api.Task{"c": with(newTask("c", 1, pending), running, "no room")}}
 	d.show(time.Now(), []*service{other, s}, nil, false)
-	if want := "\x1b[4A\x1b[Japi: 0 out of 1 tasks; 1 task is pending: no room\nweb: 2 out of 2 tasks\n"; out.String() != want {
+	if want := "\x1b[4A\x1b[Japi: 0 out of 1 tasks; 1 task is pending: no room.\nweb: 2 out of 2 tasks\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

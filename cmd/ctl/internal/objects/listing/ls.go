@@ -24,8 +24,11 @@ type Ls struct {
 	// Flags adds flags to the command, and Narrow applies them to the selector.
 	Flags  func(*pflag.FlagSet)
 	Narrow func(context.Context, *client.Client, *holdfast.Selector) error
-	// Print prints the list in place of the default table. It is not used with --watch.
+	// Print prints the list in place of the default table.
 	Print func(context.Context, *command.Env, *client.Client, []kinds.Object) error
+	// Computed returns the columns that Print adds to the default table. A watch that prints one row for each change appends them. Their
+	// values depend on other objects, so they hold only for the given objects, and only for a moment. Even an error comes with the titles.
+	Computed func(context.Context, *client.Client, []kinds.Object) ([]cli.Column[kinds.Object], error)
 }
 
 type lsOptions struct {
@@ -52,9 +55,14 @@ func (l Ls) New(env *command.Env) *cobra.Command {
 		Example: usage.LsExamples(l.Kind),
 		Args:    usage.NoArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if env.Template() != "" && !cmd.Flags().Changed("sort") {
-				o.sort = "name" // as docker does
+			isReversedTable := o.reverse && env.HumanOutput() && env.Printer().Width > 0
+			if !cmd.Flags().Changed("sort") && (env.Template() != "" || isReversedTable) {
+				o.sort = "name" // as docker does, and as a terminal shows it
 			}
+			if cmd.Flags().Changed("sort") || o.reverse {
+				env.KeepOrder()
+			}
+
 			if o.watch {
 				return env.RunLong(do)(cmd, args)
 			}
@@ -69,11 +77,11 @@ func (l Ls) New(env *command.Env) *cobra.Command {
 	}
 	o.selector.AddFlag(fs)
 	o.at.AddFlag(env, fs)
-	fs.StringVar(&o.sort, "sort", "id", "sort by `id|name|created|changed`, in ascending order")
+	fs.StringVar(&o.sort, "sort", "id", "sort by `id|name|created|changed`, in ascending order; a terminal sorts by name")
 	fs.BoolVarP(&o.reverse, "reverse", "r", false, "reverse the order")
 	fs.BoolVar(&o.count, "count", false, "only print the number of objects")
 	fs.BoolVarP(&o.watch, "watch", "w", false,
-		"after listing, print each change until interrupted or until an explicit --timeout expires; with -o json, print one event per line")
+		"keep the list up to date until interrupted or until an explicit --timeout expires; in a pipe, print one line for each change")
 	if l.Flags != nil {
 		l.Flags(fs)
 	}
@@ -105,7 +113,9 @@ func (l Ls) run(ctx context.Context, env *command.Env, c *client.Client, o *lsOp
 		}
 	}
 	if o.watch {
-		return l.watch(ctx, env, c, o, r.Selector)
+		return redraw(ctx, env,
+			func(ctx context.Context, env *command.Env) error { return l.list(ctx, env, c, o, new(r)) },
+			func() error { return l.watch(ctx, env, c, o, r.Selector) })
 	}
 	err = l.list(ctx, env, c, o, &r)
 	if o.at.Given() && !l.Kind.Passing && errkind.Is(err, errkind.OutOfRange) {

@@ -3,6 +3,8 @@ package listing
 import (
 	"context"
 	"strings"
+	"sync"
+	"time"
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
@@ -21,10 +23,11 @@ const nameWidth = 20
 func (l Ls) watch(ctx context.Context, env *command.Env, c *client.Client, o *lsOptions, s holdfast.Selector) error {
 	for {
 		f := &follower{env: env, kind: l.Kind, view: command.ViewOf(l.Kind).For(env.Printer()), filter: &o.filter}
-		err := command.Watch(ctx, env, c, client.WatchOptions{
-			Kinds: []holdfast.Kind{l.Kind.Number}, Selector: s, Initial: true,
-			Previous: true, // the event of a removal has little more than the ID of the object
-		}, f.handle)
+		if l.Computed != nil && f.table() {
+			f.computed = newComputed(c, l.Computed)
+		}
+
+		err := f.run(ctx, c, s)
 		if !f.listed || !errkind.Is(err, errkind.OutOfRange) {
 			return err
 		}
@@ -40,27 +43,68 @@ type follower struct {
 	filter  *Filter
 	initial []client.Event
 	listed  bool
-	rows    *cli.Stream // nil unless a table was begun
+
+	// The mutex guards the table, which both events and refreshes print to.
+	mu       sync.Mutex
+	rows     *cli.Stream // nil unless a table was begun
+	computed *computed   // nil unless the table has such columns
 }
 
-func (f *follower) handle(ev client.Event) error {
+func (f *follower) run(ctx context.Context, c *client.Client, s holdfast.Selector) error {
+	var refreshing sync.WaitGroup
+	defer refreshing.Wait()
+	refreshCtx, stop := context.WithCancel(ctx)
+	defer stop()
+	if f.computed != nil {
+		refreshing.Go(func() { f.keepComputing(refreshCtx) })
+	}
+
+	return command.Watch(ctx, f.env, c, client.WatchOptions{
+		Kinds: []holdfast.Kind{f.kind.Number}, Selector: s, Initial: true,
+		Previous: true, // the event of a removal has little more than the ID of the object
+	}, func(ev client.Event) error { return f.handle(ctx, ev) })
+}
+
+// keepComputing prints a row again whenever its computed cells change, until ctx ends.
+func (f *follower) keepComputing(ctx context.Context) {
+	for took := time.Duration(0); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(refreshPause(took)):
+		}
+
+		began := time.Now()
+		f.mu.Lock()
+		for _, o := range f.computed.refreshAll(ctx) {
+			_ = f.rows.Print(f.row(command.ActionWord(holdfast.Action_ACTION_UPDATE), o)) // the next event reports a broken output
+		}
+		f.mu.Unlock()
+		took = time.Since(began)
+	}
+}
+
+func (f *follower) handle(ctx context.Context, ev client.Event) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
 	switch ev.Type {
 	case client.Present:
 		f.initial = append(f.initial, ev)
 	case client.Restarted:
 		f.initial = nil
 	case client.Synced:
-		return f.list()
+		return f.list(ctx)
 	case client.Changed:
-		return f.change(ev)
+		return f.change(ctx, ev)
 	}
 	return nil
 }
 
 // list prints the objects that existed at the start.
-func (f *follower) list() error {
+func (f *follower) list(ctx context.Context) error {
 	f.listed = true
-	var rows [][]string
+	var shown []kinds.Object
 	for _, ev := range f.initial {
 		o, err := command.Unwrap(f.kind, ev.Object)
 		switch {
@@ -68,7 +112,7 @@ func (f *follower) list() error {
 			return err
 		case !f.filter.passes(o):
 		case f.table():
-			rows = append(rows, f.row(command.Present, o))
+			shown = append(shown, o)
 		default:
 			if err := f.line(ev, command.Present, o); err != nil {
 				return err
@@ -79,10 +123,18 @@ func (f *follower) list() error {
 	if !f.table() {
 		return nil
 	}
+
+	f.computed.refresh(ctx, shown...)
+	var rows [][]string
+	for _, o := range shown {
+		rows = append(rows, f.row(command.Present, o))
+	}
+
 	titles := []string{"ACTION"}
 	for _, c := range f.view.Columns {
 		titles = append(titles, c.Title)
 	}
+	titles = append(titles, f.computed.titles()...)
 	widths := []string{"created", strings.Repeat("x", id.Length)}
 	if len(titles) > 2 && titles[2] == "NAME" {
 		widths = append(widths, strings.Repeat("x", nameWidth))
@@ -93,7 +145,7 @@ func (f *follower) list() error {
 }
 
 // change prints a change. A removed object is shown as it was before.
-func (f *follower) change(ev client.Event) error {
+func (f *follower) change(ctx context.Context, ev client.Event) error {
 	shown, err := command.Unwrap(f.kind, ev.Object)
 	if err != nil {
 		return err
@@ -122,10 +174,16 @@ func (f *follower) change(ev client.Event) error {
 		ev.Left = ev.Left || !removed
 		action = command.ActionWord(holdfast.Action_ACTION_REMOVE)
 	}
-	if f.table() {
-		return f.rows.Print(f.row(action, shown))
+	if !f.table() {
+		return f.line(ev, action, shown)
 	}
-	return f.line(ev, action, shown)
+
+	if is {
+		f.computed.refresh(ctx, shown)
+	} else {
+		defer f.computed.forget(shown)
+	}
+	return f.rows.Print(f.row(action, shown))
 }
 
 func (f *follower) table() bool {
@@ -138,7 +196,7 @@ func (f *follower) row(action string, o kinds.Object) []string {
 	for _, c := range f.view.Columns {
 		row = append(row, c.Value(o))
 	}
-	return row
+	return append(row, f.computed.cellsOf(o)...)
 }
 
 // line prints a change in a format other than a table.

@@ -31,7 +31,9 @@ func (l Relist) New(env *command.Env) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if watch {
 				return env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
-					return l.Watch(ctx, env, c)
+					return redraw(ctx, env,
+						func(ctx context.Context, env *command.Env) error { return l.List(ctx, env, c) },
+						func() error { return l.Watch(ctx, env, c) })
 				})(cmd, args)
 			}
 			return env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
@@ -71,8 +73,8 @@ type relisting struct {
 }
 
 func (r *relisting) list(ctx context.Context, c *client.Client) error {
-	var out bytes.Buffer
-	if err := r.List(ctx, r.env.Buffered(&out), c); err != nil {
+	out := &cli.Frame{Width: r.env.Streams.TerminalWidth()}
+	if err := r.List(ctx, r.env.Buffered(out), c); err != nil {
 		return err
 	}
 	r.shown = c.Revision()

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 // At is the flag --revision, which makes a command read a past revision.
@@ -23,15 +24,34 @@ func (a *At) AddFlag(env *command.Env, fs *pflag.FlagSet) {
 	AddPoint(env, fs, &a.point, "revision", "show the state at a past `REVISION` or time, such as 2h, instead of the current one")
 }
 
+// AddObjectFlag adds --revision to a command for objects of a kind. It then also takes a version, such as v3.
+func (a *At) AddObjectFlag(env *command.Env, fs *pflag.FlagSet, k *kinds.Kind) {
+	if k.Passing {
+		a.AddFlag(env, fs)
+		return
+	}
+	a.point.versions = true
+	AddPoint(env, fs, &a.point, "revision", "show the state at a past `REVISION`, a time such as 2h, or a version such as v3")
+}
+
 // Given reports whether --revision was given.
 func (a *At) Given() bool { return a.point.Given() }
 
 // Context returns a context whose reads are at the given revision, or ctx if there is none.
 func (a *At) Context(ctx context.Context, c *client.Client) (context.Context, error) {
+	return a.ContextOf(ctx, c, nil, nil)
+}
+
+// ContextOf is Context for a flag that may be a version of the object that args names.
+func (a *At) ContextOf(ctx context.Context, c *client.Client, k *kinds.Kind, args []string) (context.Context, error) {
 	if !a.Given() {
 		return ctx, nil
 	}
-	revision, err := a.point.Revision(ctx, c, nil, nil)
+	if a.point.version != 0 && len(args) > 1 {
+		return nil, cli.Usagef("--revision %s is a version of one object, but %d are named", &a.point, len(args))
+	}
+
+	revision, err := a.point.Revision(ctx, c, k, args)
 	return client.ReadAt(ctx, revision), err
 }
 

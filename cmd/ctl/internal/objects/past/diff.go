@@ -201,18 +201,32 @@ func PrintObjectDiffs(env *command.Env, objects []*holdfast.ObjectDiff, document
 
 // text returns a line for the object, followed by one for each field that differs.
 func (o ObjectDiff) text(p cli.Printer) string {
-	name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), o.ID)
+	name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), p.ID(o.ID))
+	if p.Fits() { // the name of a task ends with its ID
+		name = strings.TrimSuffix(name, "."+o.ID)
+	}
 	if o.Name != "" && o.ID != "" {
-		name = fmt.Sprintf("%s (%s)", name, o.ID)
+		name = fmt.Sprintf("%s (%s)", name, p.ID(o.ID))
 	}
 	lines := []string{change(p, "", o.Action, fmt.Sprintf("%s %s %s", o.Kind, cli.Clean(name), o.Action))}
 	width, shown := 0, folded(o.Fields)
 	for _, f := range shown {
-		width = max(width, utf8.RuneCountInString(cli.Clean(f.Path)))
+		// One long path must not push all values off a terminal.
+		if length := utf8.RuneCountInString(cli.Clean(f.Path)); !p.Fits() || length <= p.Width*2/3 {
+			width = max(width, length)
+		}
 	}
 	for _, f := range shown {
 		l := f.line()
-		lines = append(lines, change(p, "  ", l.Action, fmt.Sprintf("%-*s   %s", width, l.Path, l.values())))
+		if p.Width > 0 {
+			l = f.readable(p).line()
+		}
+
+		text := fmt.Sprintf("%-*s   %s", width, l.Path, l.values())
+		if isTooWide := p.Fits() && utf8.RuneCountInString("  ~ "+text) > p.Width; isTooWide {
+			text = l.Path + "\n      " + l.values()
+		}
+		lines = append(lines, change(p, "  ", l.Action, text))
 		for _, one := range l.Text {
 			lines = append(lines, "      "+one.paint(p)+"\n")
 		}
@@ -273,7 +287,7 @@ func (l TextLine) paint(p cli.Printer) string {
 // FieldLines returns the lines that diff prints for the fields of an object.
 func FieldLines(changed []holdfast.FieldDiff) (all []FieldLine) {
 	for _, f := range folded(fields(changed)) {
-		all = append(all, f.line())
+		all = append(all, f.withUnits().line())
 	}
 	return all
 }

@@ -87,6 +87,21 @@ func runHistory(
 	if err != nil {
 		return err
 	}
+
+	if showsTaskStates(env, k) && !o.status {
+		return printTaskStates(ctx, env, c, found)
+	}
+	return printHistory(env, k, found)
+}
+
+// PrintLastChanges prints the end of an object's history, for a description of that object.
+func PrintLastChanges(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, id string, newest uint64) error {
+	o, r := &historyOptions{}, historyOf(k, id, "")
+	r.NewestFirst, r.Fields = true, true
+	found, err := versions(ctx, c, r, newest, o.shown(env, k))
+	if err != nil {
+		return err
+	}
 	return printHistory(env, k, found)
 }
 
@@ -107,6 +122,8 @@ func (o *historyOptions) shown(env *command.Env, k *kinds.Kind) func(*holdfast.V
 			return !onlyBookkeeping(v.Fields)
 		case OnlyStatus(k, v.Fields):
 			return false
+		case showsTaskStates(env, k):
+			return isTaskEvent(v)
 		}
 		v.Fields = SpecFields(k, v.Fields)
 		return true
@@ -172,9 +189,24 @@ func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) er
 	}
 	view := historyView(k, len(ids) > 1)
 	if slices.ContainsFunc(all, func(v version) bool { return v.Outcome != nil }) {
-		view.Columns = append(view.Columns, cli.Column[version]{Title: "OUTCOME", Value: func(v version) string { return v.Outcome.text() }})
+		view.Columns = append(view.Columns, outcomeColumns()...)
 	}
 	return cli.PrintList(p, view, all)
+}
+
+// outcomeColumns returns the outcome of a version. A terminal has the reason for a failure below the row.
+func outcomeColumns() []cli.Column[version] {
+	whole := func(v version) string { return v.Outcome.text() }
+	return []cli.Column[version]{
+		{Title: "OUTCOME", Value: whole, Fit: cli.Fit{Whole: true}, Brief: func(v version) string {
+			words, _, _ := strings.Cut(whole(v), ": ")
+			return words
+		}},
+		{Title: "FAILURE", Fit: cli.Fit{Where: cli.OnlyFitted, Below: true}, Value: func(v version) string {
+			_, reason, _ := strings.Cut(whole(v), ": ")
+			return reason
+		}},
+	}
 }
 
 // historyView returns the columns of a history, with the IDs if it covers several objects.
@@ -182,7 +214,9 @@ func historyView(k *kinds.Kind, several bool) cli.View[version] {
 	revision := func(v version) string { return strconv.FormatUint(v.Revision, 10) }
 	columns := []cli.Column[version]{{Title: "REVISION", Value: revision, Fit: cli.Fit{Whole: true}}}
 	if !k.Passing {
-		columns = append(columns, cli.Column[version]{Title: "VERSION", Value: func(v version) string { return strconv.FormatUint(v.Number, 10) }})
+		number := func(v version) string { return strconv.FormatUint(v.Number, 10) }
+		columns[0].Optional = true // people go by the version
+		columns = append(columns, cli.Column[version]{Title: "VERSION", Value: number, Brief: func(v version) string { return "v" + number(v) }})
 	}
 	if several {
 		columns = append(columns, cli.Column[version]{Title: "ID", Value: func(v version) string { return v.id }})
@@ -192,11 +226,24 @@ func historyView(k *kinds.Kind, several bool) cli.View[version] {
 		Columns: append(columns,
 			cli.Column[version]{Title: "WHEN", Value: func(v version) string { return v.At }},
 			cli.Column[version]{Title: "WHO", Value: func(v version) string { return v.Actor }},
-			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.Action }},
-			cli.Column[version]{Title: "CHANGED", Value: changedFields},
+			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.Action }, Fit: cli.Fit{Where: cli.InFull}},
+			cli.Column[version]{Title: "CHANGED", Value: changedFields, Brief: actionOrFields},
 			cli.Column[version]{Title: "MESSAGE", Value: func(v version) string { return v.Message }},
 		),
 	}
+}
+
+// actionOrFields is changedFields for a table without the column ACTION.
+func actionOrFields(v version) string {
+	if v.Action != command.ActionWord(holdfast.Action_ACTION_UPDATE) {
+		return "(" + v.Action + ")"
+	}
+
+	// The old secret or config of a rotation gets another name, and an index with its former one.
+	if slices.ContainsFunc(v.Fields, func(f field) bool { return strings.Contains(f.Path, "indices[holdfast.former-name]") }) {
+		return "(renamed by a rotation)"
+	}
+	return changedFields(v)
 }
 
 // changedFields returns the short names of the first fields that a version changed.
@@ -204,8 +251,15 @@ func changedFields(v version) string {
 	if v.Compacted {
 		return "(compacted)"
 	}
+	return shortNames(v.Fields)
+}
+
+// ShortNames returns the names of the first of some changed fields, without the parts that most of them have.
+func ShortNames(changed []holdfast.FieldDiff) string { return shortNames(fields(changed)) }
+
+func shortNames(changed []field) string {
 	var names []string
-	for _, f := range folded(v.Fields) {
+	for _, f := range folded(changed) {
 		name := f.Path
 		for _, prefix := range []string{"spec.", "annotations.", "task.", "container."} {
 			name = strings.TrimPrefix(name, prefix)

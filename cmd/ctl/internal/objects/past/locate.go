@@ -35,7 +35,11 @@ func locate(
 			}
 			return ask(o.GetID(), "")
 		}
-		return errkind.New(errkind.NotFound, "not found").On(k.Noun, "")
+		missing := errkind.New(errkind.NotFound, "not found").On(k.Noun, "")
+		if k.Number == holdfast.Kind_KIND_SWARM {
+			return missing.WithHint("this cluster does not follow a Docker swarm; to see the cluster itself: ctl cluster status")
+		}
+		return missing
 	}
 	arg := args[0]
 	if arg == "" {
@@ -46,7 +50,8 @@ func locate(
 			return err
 		}
 	}
-	if k.Number == holdfast.Kind_KIND_NODE { // several may have the same name
+	// Several nodes may have the same name, and a task may be named by its slot.
+	if k.Number == holdfast.Kind_KIND_NODE || k.Number == holdfast.Kind_KIND_TASK {
 		if o, err := command.Resolve(ctx, c, k, arg); !errkind.Is(err, errkind.NotFound) {
 			if err != nil {
 				return err

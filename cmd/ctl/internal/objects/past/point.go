@@ -2,6 +2,7 @@ package past
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 	"time"
@@ -95,3 +96,22 @@ func (p *Point) Revision(ctx context.Context, c *client.Client, k *kinds.Kind, a
 	}
 	return max(found.GetRevision(), 1), err // before the first revision, there was nothing either
 }
+
+// VersionNumber is a flag for the number of a version. It also takes the form in which tables show that, such as v3.
+type VersionNumber uint64
+
+// Set implements pflag.Value.
+func (n *VersionNumber) Set(text string) error {
+	number, err := strconv.ParseUint(strings.TrimPrefix(text, "v"), 0, 64)
+	if err != nil {
+		return errors.New("must be the number of a version, such as 3 or v3")
+	}
+	*n = VersionNumber(number)
+	return nil
+}
+
+// String implements pflag.Value.
+func (n *VersionNumber) String() string { return strconv.FormatUint(uint64(*n), 10) }
+
+// Type implements pflag.Value. The flags were released with this type, and still accept all of its values.
+func (*VersionNumber) Type() string { return "uint64" }

@@ -46,7 +46,7 @@ func NewRestoreWith(
 		}),
 	}
 	confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Uint64Var(&r.Number, "version", 0, "`NUMBER` of the version to restore (default: the last version before the current one)")
+	cmd.Flags().Var((*VersionNumber)(&r.Number), "version", "`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd
 }
 
@@ -166,7 +166,16 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 	if v := restored.GetVolume(); v != nil && v.VolumeInfo == nil {
 		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))
 	}
-	return command.PrintCreated(env, k, o)
+
+	switch {
+	case r.Rollback: // NoteRollback has named the version
+		return command.PrintChanged(env, k, o)
+	case r.Number != 0:
+		return command.PrintDone(env, k, o, "Restored version %[2]d of %[1]s.", r.Number)
+	case o.GetMeta().CreatedVersion.Index == o.GetMeta().Version.Index:
+		return command.PrintDone(env, k, o, "Restored %s, which had been removed.")
+	}
+	return command.PrintDone(env, k, o, "Restored the previous version of %s, which had not been removed.")
 }
 
 // calling returns an error about the object with an ID as one about the name that the user gave.

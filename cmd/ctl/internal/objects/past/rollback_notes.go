@@ -77,14 +77,25 @@ func noteReturn(env *command.Env, versions []*holdfast.Version, target uint64) {
 	}
 }
 
+// The fields whose values a rollback shows.
+const (
+	imagePath    = "spec.task.container.image"
+	replicasPath = "spec.replicated.replicas"
+)
+
 // NoteGoesBack names the fields of a service that a rollback changes. It shows only the values of the image and of the number of replicas,
 // because others may be passwords, and end up in the log of a pipeline.
 func NoteGoesBack(env *command.Env, service string, fields []holdfast.FieldDiff) {
+	if cli.IsTerminal(env.Streams.Err) {
+		env.Notef("This takes back in %s: %s", service, revertedText(fields))
+		return
+	}
+
 	var shown []string
 	var others []holdfast.FieldDiff
 	for _, f := range fields {
 		switch f.Path {
-		case "spec.task.container.image", "spec.replicated.replicas":
+		case imagePath, replicasPath:
 			shown = append(shown, cli.Clean(fmt.Sprintf("%s (%s → %s)", f.Path, plainValue(f.Old), plainValue(f.New))))
 		default:
 			others = append(others, f)
@@ -95,6 +106,25 @@ func NoteGoesBack(env *command.Env, service string, fields []holdfast.FieldDiff)
 		shown = append(shown, FieldNames(others))
 	}
 	env.Notef("goes back: service %s: %s", service, strings.Join(shown, ", "))
+}
+
+// revertedText is the list of NoteGoesBack with the short names that a history has.
+func revertedText(changed []holdfast.FieldDiff) string {
+	var shown []string
+	var others []field
+	for _, f := range folded(fields(changed)) {
+		if f.Path == imagePath || f.Path == replicasPath {
+			name := f.Path[strings.LastIndex(f.Path, ".")+1:]
+			shown = append(shown, fmt.Sprintf("%s (%s → %s)", name, plainValue(string(f.Old)), plainValue(string(f.New))))
+		} else {
+			others = append(others, f)
+		}
+	}
+
+	if len(others) > 0 {
+		shown = append(shown, shortNames(others))
+	}
+	return strings.Join(shown, ", ")
 }
 
 // NoteWhatWentBack calls NoteGoesBack for each service that the rollback of a stack has updated in a revision.

@@ -41,7 +41,7 @@ func NewInspect(env *command.Env, k *kinds.Kind) *cobra.Command {
 		Short: "Show all details of " + usage.PluralOf(k),
 		Args:  usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			then, err := at.Context(ctx, c)
+			then, err := at.ContextOf(ctx, c, k, args)
 			if err != nil {
 				return err
 			}
@@ -69,7 +69,7 @@ func NewInspect(env *command.Env, k *kinds.Kind) *cobra.Command {
 			return nil
 		}),
 	}
-	at.AddFlag(env, cmd.Flags())
+	at.AddObjectFlag(env, cmd.Flags(), k)
 	if command.DockerHas(k) {
 		env.AddInspectFormat(cmd)
 	}
@@ -113,21 +113,28 @@ func NewRmBy(env *command.Env, k *kinds.Kind, remove func(ctx context.Context, c
 		Args:    usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return Each(args, func(arg string) error {
-				found, err := c.ResolveToRemove(ctx, k.Number, arg)
-				if err != nil {
-					return err
-				}
-				o, err := command.Unwrap(k, found)
+				o, err := resolveToRemove(ctx, c, k, arg)
 				if err != nil {
 					return err
 				}
 				if err := remove(ctx, c, o.GetID()); err != nil {
 					return err
 				}
-				return printRemoved(env, arg, o.GetID())
+				return PrintRemoved(env, arg, o.GetID(), "Removed "+command.Subject(k, o)+".")
 			})
 		}),
 	}
+}
+
+func resolveToRemove(ctx context.Context, c *client.Client, k *kinds.Kind, arg string) (kinds.Object, error) {
+	if k.Number != holdfast.Kind_KIND_NODE {
+		return command.Resolve(ctx, c, k, arg)
+	}
+	found, err := c.ResolveToRemove(ctx, k.Number, arg)
+	if err != nil {
+		return nil, err
+	}
+	return command.Unwrap(k, found)
 }
 
 // removed is a removed object, as -o json prints it.
@@ -135,15 +142,20 @@ type removed struct {
 	ID string `json:"id"`
 }
 
-func printRemoved(e *command.Env, arg, id string) error {
-	switch p := e.Printer(); p.Format {
-	case cli.JSON:
-		return p.JSON(removed{ID: id})
-	case cli.ID:
-		return e.Printf("%s", id)
-	default:
-		return e.Printf("%s", cli.Clean(arg))
+// PrintRemoved prints a removed object, by default as it was named on the command line. It then confirms the removal with a sentence.
+func PrintRemoved(e *command.Env, arg, id, sentence string) (err error) {
+	switch p := e.Printer(); {
+	case p.Format == cli.JSON:
+		err = p.JSON(removed{ID: id})
+	case p.Format == cli.ID:
+		err = e.Printf("%s", id)
+	case !e.OnlyConfirms():
+		err = e.Printf("%s", cli.Clean(arg))
 	}
+	if err == nil {
+		e.Donef("%s", sentence)
+	}
+	return err
 }
 
 // Each calls do for each name. It continues after an error, and returns all errors.

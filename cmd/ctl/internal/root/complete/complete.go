@@ -30,6 +30,7 @@ func New(env *command.Env) *cobra.Command {
   ctl completion fish | source     # in ~/.config/fish/config.fish`,
 		Args: usage.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			env.WarnOfIgnoredOutput(cmd)
 			switch root, out := cmd.Root(), env.Streams.Out; args[0] {
 			case "bash":
 				return root.GenBashCompletionV2(out, false)

@@ -180,7 +180,7 @@ func TestUpdateSaysWhatItWaitsFor(t *testing.T) {
 		w := newWorld(t, setting{})
 		w.must("service create --name web --replicas 3 --update-order start-first app:good")
 		said := w.ctl("service update --image app:2-good --constraint-add node.labels.a==b web", "").output
-		const reason, count = "web: 1 task is pending: no suitable node", "web: 0 of 3 tasks updated, 3 running the previous version"
+		const reason, count = "web: web.1 is pending: no suitable node", "web: 0 of 3 tasks updated, 3 running the previous version"
 		if strings.Count(said, reason) != 1 || !strings.Contains(said, count) || strings.Contains(said, "0 out of 3") {
 			t.Errorf("the command says:\n%s", said)
 		}

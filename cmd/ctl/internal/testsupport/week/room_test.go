@@ -152,7 +152,7 @@ func TestWaitingUpdateHasWaysOut(t *testing.T) {
 				w.must("service scale db=0")
 				w.must("service scale -d db=2")
 				time.Sleep(10 * time.Second)
-				w.wantOutput("service why db", "", "2 tasks are pending")
+				w.wantOutput("service why db", "", "db.1 and db.2 are pending")
 			default:
 				time.Sleep(2 * time.Minute)
 				w.wantImage("db", "app:1-good")

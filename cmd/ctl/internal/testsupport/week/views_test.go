@@ -35,10 +35,10 @@ func (w *world) checkViews(name string) {
 		"metrics": find(scraped.String(), `holdfast_service_tasks_running`+labels+`[^}]*\} (\d+)`),
 	}
 	state := find(why, `^\S+: (.*)`)
-	states := map[string]string{
-		"the UI":  find(row, `class="state \w+">([^<]*)`),
-		"metrics": find(scraped.String(), `holdfast_service_state`+labels+`[^}]*state="([^"]*)"`),
-	}
+	scrapedState := find(scraped.String(), `holdfast_service_state`+labels+`[^}]*state="([^"]*)"`)
+	// People get one state for a whole crash loop. Scripts and the metrics get that of the moment.
+	steadyState := find(w.ctl("service why -o json "+name, "").output, `"state": "([^"]*)"`)
+	shownState := find(row, `class="state \w+">([^<]*)`)
 	current := history[strings.LastIndex(history, "\n"):]
 
 	w.Lock()
@@ -48,10 +48,12 @@ func (w *world) checkViews(name string) {
 			w.fail("%d containers of %s run, and %s says %q", running, name, view, count)
 		}
 	}
-	for view, word := range states {
-		if word != state {
-			w.fail("why says that %s is %q, and %s says %q", name, state, view, word)
-		}
+	if scrapedState != state {
+		w.fail("why says that %s is %q, and the metrics say %q", name, state, scrapedState)
+	}
+	isSteadied := steadyState == "keeps exiting" && (state == "down" || state == "degraded")
+	if shownState != steadyState || (steadyState != state && !isSteadied) {
+		w.fail("why says that %s is %q, its JSON says %q, and the UI says %q", name, state, steadyState, shownState)
 	}
 	saysFailed, saysStable := regexp.MustCompile(`\bfailed:`).MatchString(current), regexp.MustCompile(`\bstable\b`).MatchString(current)
 	if strings.HasSuffix(state, "failed") && !saysFailed || (state == "canary" || state == "updating") && saysStable {

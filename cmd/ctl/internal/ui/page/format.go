@@ -2,10 +2,8 @@ package page
 
 import (
 	"html/template"
-	"maps"
 	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -60,11 +58,12 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 // functions returns what the templates can call.
 func functions(clock func() time.Time) template.FuncMap {
 	// These are the phrases in which the explanations of a service give a time.
-	times := regexp.MustCompile(`(?:^the last run (?:completed|failed)|^the next run is due|; the next start is) (at (\d{4}-\S+Z))`)
+	times := regexp.MustCompile(`(?:^the last run (?:completed|failed)|^the next run is due| starts again) (at (\d{4}-\S+Z))`)
 	return template.FuncMap{
 		"timed":   func(line string) sentence { return timed(times, line, clock()) },
 		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
 		"exactly": display.Time,
+		"plain":   display.PlainExits,
 		"text":    cli.Clean, // shows control characters, also those that would turn the text around
 		"changed": past.ReleaseChanges,
 		"count":   count,
@@ -88,7 +87,7 @@ func timed(pattern *regexp.Regexp, line string, now time.Time) sentence {
 	}
 	// A restart is often only seconds away, which relative would take for a difference between clocks.
 	s.Relative = relative(timestamp(at), now)
-	if strings.HasSuffix(s.Before, " is ") || strings.HasSuffix(s.Before, " due ") {
+	if strings.HasSuffix(s.Before, " again ") || strings.HasSuffix(s.Before, " due ") {
 		s.Relative = "in " + display.Age(timestamp(now), at)
 	}
 	return s
@@ -116,16 +115,6 @@ func imageOf(spec *api.TaskSpec) string {
 		return image[:min(len(image), len(id)+digits)]
 	}
 	return display.ShortImage(image)
-}
-
-// labelsOf returns labels as KEY=VALUE, without those that say which stack an object belongs to.
-func labelsOf(labels map[string]string) (all []string) {
-	for _, key := range slices.Sorted(maps.Keys(labels)) {
-		if !strings.HasPrefix(key, "com.docker.stack.") {
-			all = append(all, key+"="+labels[key])
-		}
-	}
-	return all
 }
 
 // count returns "1 task" or "2 tasks".

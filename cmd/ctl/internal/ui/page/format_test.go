@@ -18,7 +18,7 @@ func TestTimesInExplanations(t *testing.T) {
 	}{
 		{"the last run failed at " + at + ": <b>", 5 * time.Minute, "the last run failed " + element("5m ago") + ": &lt;b&gt;"},
 		{"the next run is due at " + at, -3 * time.Hour, "the next run is due " + element("in 3h")},
-		{"it exited; the next start is at " + at, -5 * time.Second, "it exited; the next start is " + element("in 5s")},
+		{"It starts again at " + at + ".", -5 * time.Second, "It starts again " + element("in 5s") + "."},
 		{"the certificate expired at " + at, time.Hour, "the certificate expired at " + at},
 		{"the next run is due at 2030-Z", 0, "the next run is due at 2030-Z"},
 	} {

@@ -41,19 +41,11 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 		return m, err
 	}
 	m.members = status.Members
-	voters, reachable := 0, 0
 	for _, member := range m.members {
-		row := managerRow{member.Hostname, member.Addr, member.Version, memberState(member)}
-		m.Rows = append(m.Rows, row)
-		if member.Role == "voter" {
-			voters++
-			if member.Reachable {
-				reachable++
-			}
-		}
+		m.Rows = append(m.Rows, managerRow{member.Hostname, member.Addr, member.Version, memberState(member)})
 	}
-	majority := voters/2 + 1
-	m.Quorum = fmt.Sprintf("%d of %d voting managers are up, and a quorum needs %d.", reachable, voters, majority)
+	quorum := clusterstate.QuorumOf(m.members)
+	m.Quorum = fmt.Sprintf("%d of %d voting managers are up, and a quorum needs %d.", quorum.Up, quorum.Voters, quorum.Needed())
 	for _, row := range m.Rows {
 		if row.State.IsProblem() {
 			m.problems = append(m.problems, problem{row.State, link{Text: "Manager " + row.Name}, []string{m.Quorum}})

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
@@ -52,11 +53,8 @@ func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCar
 		Engine: n.Description.GetEngine().GetEngineVersion(), Why: draining.why(q, n),
 	}
 	var tiles []tile
-	var cpus, memory int64
 	for _, t := range tasks {
 		if task.OnNode(t) {
-			reserved := t.Spec.Resources.GetReservations()
-			cpus, memory = cpus+reserved.GetNanoCPUs(), memory+reserved.GetMemoryBytes()
 			tiles = append(tiles, tile{taskName(t), t.ServiceAnnotations.Name, taskState(t, n)})
 		}
 	}
@@ -65,6 +63,7 @@ func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCar
 	})
 	card.Tasks = first(tiles, maxNodeTiles)
 	if total := n.Description.GetResources(); total != nil {
+		cpus, memory := task.Reserved(tasks)
 		size := func(n int64) string { return units.BytesSize(float64(n)) }
 		card.Gauges = []gauge{
 			{"CPUs", fmt.Sprintf("%.4g of %.4g", float64(cpus)/nanoCPUs, float64(total.NanoCPUs)/nanoCPUs), cpus, total.NanoCPUs},
@@ -184,7 +183,7 @@ func node(ctx context.Context, q *request) (v nodeView, _ error) {
 	image := func(t *api.Task) string { return imageOf(&t.Spec) }
 	byID := map[string]*api.Node{n.ID: n}
 	return nodeView{
-		nodeCard: cardOf(q, n, tasks, draining), Labels: labelsOf(n.Spec.Annotations.Labels), Message: n.Status.Message,
+		nodeCard: cardOf(q, n, tasks, draining), Labels: glance.Labels(n.Spec.Annotations.Labels), Message: n.Status.Message,
 		Table: tableOf(q, tasks, byID, func(t *api.Task) state { return taskState(t, n) }, image),
 		Usage: usageOf(ctx, q, tasks, byID, n.Description.GetResources()),
 	}, err

@@ -6,6 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -47,8 +48,17 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	if err != nil {
 		return v, err
 	}
+	nodes, err := rollout.NodesByID(ctx, q.client)
+	if err != nil {
+		return v, err
+	}
+	o, tasks, err := glance.OfService(ctx, q.client, s, nodes)
+	if err != nil {
+		return v, err
+	}
+
 	v = serviceView{
-		serviceRow: rowOf(s), ID: s.ID, Version: s.Meta.Generation, Labels: labelsOf(s.Spec.Annotations.Labels),
+		serviceRow: rowOf(o), ID: s.ID, Version: s.Meta.Generation, Labels: glance.Labels(s.Spec.Annotations.Labels),
 		Logs: q.mayReadLogs(), Runs: runsOf(s),
 	}
 	q.Title = v.Name
@@ -56,14 +66,6 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 		if column.Title == "PORTS" {
 			v.Ports = column.Value(s)
 		}
-	}
-	nodes, err := rollout.NodesByID(ctx, q.client)
-	if err != nil {
-		return v, err
-	}
-	tasks, err := v.explain(ctx, q, nodes)
-	if err != nil {
-		return v, err
 	}
 	if v.Settings, err = readSettings(ctx, q, s); err != nil {
 		return v, err

@@ -5,21 +5,14 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-)
-
-// A list reads the tasks of so many services, to say what "service why" says. Further ones get the note of "service ls".
-const (
-	maxExplained      = 20
-	maxExplainedTasks = 4000
 )
 
 // serviceRow is a service in a list.
@@ -35,10 +28,12 @@ type serviceRow struct {
 	service *api.Service
 }
 
-func rowOf(s *api.Service) *serviceRow {
+func rowOf(o *glance.Service) *serviceRow {
+	s := o.Service
 	row := &serviceRow{
-		service: s, Name: s.Spec.Annotations.Name, Stack: s.Spec.Annotations.Labels[kinds.StackLabel], Mode: kinds.ServiceMode(&s.Spec),
+		service: s, Name: o.Name(), Stack: s.Spec.Annotations.Labels[kinds.StackLabel], Mode: kinds.ServiceMode(&s.Spec),
 		Image: imageOf(&s.Spec.Task), Updating: progress.IsUnfinished(s.UpdateStatus),
+		Replicas: o.Replicas, State: stateOf(o.State), Why: o.Why, Count: o.Count,
 	}
 	if s.UpdateStatus.GetState() == api.UpdateStatus_ROLLBACK_COMPLETED {
 		row.RolledBack = s.UpdateStatus
@@ -46,26 +41,9 @@ func rowOf(s *api.Service) *serviceRow {
 	return row
 }
 
-// explain completes a row from the tasks of its service, and returns these.
-func (row *serviceRow) explain(ctx context.Context, q *request, nodes map[string]*api.Node) ([]*api.Task, error) {
-	s := row.service
-	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: []string{s.ID}})
-	if err != nil {
-		return nil, err
-	}
-	row.Replicas, row.Count = progress.ReplicasOf(s, slices.Values(tasks), nodes), progress.Of(s, tasks, nodes)
-	row.State = stateOf(servicestate.Of(s, tasks, nodes, time.Now()))
-	row.Why, err = rollout.Why(ctx, q.client, s, tasks, nodes)
-	return tasks, err
-}
-
 // serviceRows returns the services that match a selector, sorted by stack and name, and all nodes by their IDs.
-func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([]*serviceRow, map[string]*api.Node, error) {
-	all, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), selector)
-	if err != nil {
-		return nil, nil, err
-	}
-	statuses, err := rollout.StatusesOf(ctx, q.client, all)
+func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) (rows []*serviceRow, _ map[string]*api.Node, _ error) {
+	services, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), selector)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -73,37 +51,13 @@ func serviceRows(ctx context.Context, q *request, selector holdfast.Selector) ([
 	if err != nil {
 		return nil, nil, err
 	}
-	rows := make([]*serviceRow, len(all))
-	for i, s := range all {
-		row, status := rowOf(s), statuses[s.ID]
-		row.Replicas = progress.Replicas{Running: status.RunningTasks, Desired: status.DesiredTasks, Completed: status.CompletedTasks}
-		row.State, rows[i] = stateOf(servicestate.OfCounts(s, row.Replicas)), row
-		if status.Note != "" {
-			row.Why = []string{status.Note}
-		}
-		if status.Note != "" && status.RunningTasks >= status.DesiredTasks && !row.State.IsProblem() { // the only note for such a service
-			row.State = stateOf(servicestate.Crashing)
-		}
+
+	all, err := glance.OfServices(ctx, q.client, services, nodes)
+	for _, o := range all {
+		rows = append(rows, rowOf(o))
 	}
 	slices.SortFunc(rows, func(a, b *serviceRow) int { return cmp.Or(cmp.Compare(a.Stack, b.Stack), cmp.Compare(a.Name, b.Name)) })
-	return rows, nodes, explainWorst(ctx, q, rows, nodes)
-}
-
-func explainWorst(ctx context.Context, q *request, rows []*serviceRow, nodes map[string]*api.Node) error {
-	explained, tasks := 0, uint64(0)
-	for _, worst := range []level{bad, warn, busy} {
-		for _, row := range rows {
-			isExplained := row.Count != progress.Count{}
-			if row.State.Level != worst || isExplained || explained == maxExplained || tasks+row.Desired > maxExplainedTasks {
-				continue
-			}
-			explained, tasks = explained+1, tasks+row.Desired
-			if _, err := row.explain(ctx, q, nodes); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return rows, nodes, err
 }
 
 type servicesView struct {

@@ -3,7 +3,6 @@ package page
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -91,12 +90,10 @@ func fateOf(t *api.Task, n *api.Node) string {
 	switch {
 	case task.Lost(t, n):
 		return "its node is down, so its state is not known"
-	case task.StoppedServing(t):
-		return progress.EarlyExit(t)
+	case task.Exited(t):
+		return "it " + progress.Ending(t)
 	case t.Status.Err != "":
 		return t.Status.Err
-	case task.Exited(t):
-		return fmt.Sprintf("exited with code %d", t.Status.GetContainer().GetExitCode())
 	case t.Status.State == api.TaskState_SHUTDOWN:
 		return "the managers have stopped it, as they do for an update, a scaling or a drain"
 	case task.Running(t):

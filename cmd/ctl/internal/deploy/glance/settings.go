@@ -1,4 +1,4 @@
-package page
+package glance
 
 import (
 	"cmp"
@@ -6,34 +6,44 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/docker/go-units"
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/terminal/display"
 )
 
-// setting is a part of a service's spec, such as its mounts.
-type setting struct {
+// Setting is a part of a service's spec, such as its mounts.
+type Setting struct {
 	Name   string
-	Values []settingValue
+	Values []Value
 }
 
-// settingValue is one line of a setting.
-type settingValue struct {
-	link
-	Note string
+// Value is one line of a setting.
+type Value struct {
+	Text, Note string
+	// Kind and Object name the object that the line refers to, if there is one.
+	Kind   *kinds.Kind
+	Object string
 }
 
-// readSettings returns the settings of a service.
-func readSettings(ctx context.Context, q *request, s *api.Service) ([]setting, error) {
+// String returns the text, followed by the note in parentheses.
+func (v Value) String() string {
+	if v.Note == "" {
+		return v.Text
+	}
+	return v.Text + " (" + v.Note + ")"
+}
+
+// SettingsOf returns the settings that a service has values for.
+func SettingsOf(ctx context.Context, c *client.Client, s *api.Service) ([]Setting, error) {
 	names := map[string]string{}
 	if ids := kinds.NetworksOf(&s.Spec); len(ids) > 0 { // an empty selector would select all networks
-		networks, err := command.FindAs[*api.Network](ctx, q.client, kinds.Network(), holdfast.Selector{IDs: ids})
+		networks, err := command.FindAs[*api.Network](ctx, c, kinds.Network(), holdfast.Selector{IDs: ids})
 		if err != nil {
 			return nil, err
 		}
@@ -45,10 +55,10 @@ func readSettings(ctx context.Context, q *request, s *api.Service) ([]setting, e
 }
 
 // settingsOf returns the settings that a service has values for. networks has the names of networks by their IDs.
-func settingsOf(s *api.Service, networks map[string]string) (all []setting) {
-	add := func(name string, values []settingValue) {
+func settingsOf(s *api.Service, networks map[string]string) (all []Setting) {
+	add := func(name string, values []Value) {
 		if len(values) > 0 {
-			all = append(all, setting{name, values})
+			all = append(all, Setting{name, values})
 		}
 	}
 	spec := &s.Spec
@@ -60,6 +70,8 @@ func settingsOf(s *api.Service, networks map[string]string) (all []setting) {
 	add("Environment", plain(c.GetEnv()...))
 	add("Health check", healthValues(c.GetHealthcheck()))
 	add("Restart policy", restartValues(s))
+	add("Updates", rolloutValues(servicespec.WithDefaults(s).Spec.Update))
+	add("Depends on", dependencyValues(spec.DependsOn))
 	add("Constraints", plain(spec.Task.Placement.GetConstraints()...))
 	add("Placement", placementValues(spec.Task.Placement))
 	add("Reservations", plain(resourcesText(resources.GetReservations())))
@@ -67,12 +79,12 @@ func settingsOf(s *api.Service, networks map[string]string) (all []setting) {
 	add("Ports", portValues(s))
 	add("Mounts", mountValues(c.GetMounts()))
 	add("Networks", networkValues(spec, networks))
-	var secrets, configs []settingValue
+	var secrets, configs []Value
 	for _, r := range c.GetSecrets() {
-		secrets = append(secrets, fileValue("secrets", r.GetSecretName(), r.GetFile().GetName()))
+		secrets = append(secrets, fileValue(kinds.Secret(), r.GetSecretName(), r.GetFile()))
 	}
 	for _, r := range c.GetConfigs() {
-		configs = append(configs, fileValue("configs", r.GetConfigName(), r.GetFile().GetName()))
+		configs = append(configs, fileValue(kinds.Config(), r.GetConfigName(), r.GetFile()))
 	}
 	add("Secrets", secrets)
 	add("Configs", configs)
@@ -80,10 +92,10 @@ func settingsOf(s *api.Service, networks map[string]string) (all []setting) {
 }
 
 // plain returns a value for each text that is not empty.
-func plain(texts ...string) (values []settingValue) {
+func plain(texts ...string) (values []Value) {
 	for _, text := range texts {
 		if text != "" {
-			values = append(values, settingValue{link: link{Text: text}})
+			values = append(values, Value{Text: text})
 		}
 	}
 	return values
@@ -97,7 +109,7 @@ func commandLine(words []string) string {
 	return strings.Join(quoted, " ")
 }
 
-func scheduleValues(s *api.Schedule) []settingValue {
+func scheduleValues(s *api.Schedule) []Value {
 	if s == nil {
 		return nil
 	}
@@ -105,11 +117,11 @@ func scheduleValues(s *api.Schedule) []settingValue {
 	if s.Suspended {
 		note += ", suspended"
 	}
-	return []settingValue{{link{Text: s.Cron}, note}}
+	return []Value{{Text: s.Cron, Note: note}}
 }
 
 // healthValues shows only what the spec sets. The engine takes the rest from the image.
-func healthValues(h *api.HealthConfig) []settingValue {
+func healthValues(h *api.HealthConfig) []Value {
 	var options []string
 	for _, option := range []struct {
 		name  string
@@ -121,13 +133,13 @@ func healthValues(h *api.HealthConfig) []settingValue {
 		{"start interval", h.GetStartInterval()},
 	} {
 		if d, err := types.DurationFromProto(option.value); err == nil && d > 0 {
-			options = append(options, option.name+" "+d.String())
+			options = append(options, option.name+" "+display.Duration(d))
 		}
 	}
 	if h.GetRetries() > 0 {
-		options = append(options, "unhealthy after "+count(int(h.Retries), "failure"))
+		options = append(options, "unhealthy after "+display.Count(h.Retries, "failure"))
 	}
-	v := settingValue{Note: strings.Join(options, ", ")}
+	v := Value{Note: strings.Join(options, ", ")}
 	switch test := h.GetTest(); {
 	case len(test) == 0 && len(options) == 0:
 		return nil
@@ -142,11 +154,11 @@ func healthValues(h *api.HealthConfig) []settingValue {
 	default:
 		v.Text = commandLine(test)
 	}
-	return []settingValue{v}
+	return []Value{v}
 }
 
 // restartValues includes the defaults, because they decide what happens after a failure.
-func restartValues(s *api.Service) []settingValue {
+func restartValues(s *api.Service) []Value {
 	policy := servicespec.WithDefaults(s).Spec.Task.Restart
 	condition := "any"
 	switch {
@@ -159,43 +171,45 @@ func restartValues(s *api.Service) []settingValue {
 	var options []string
 	addDuration := func(name string, value *types.Duration) {
 		if d, err := types.DurationFromProto(value); err == nil && d > 0 {
-			options = append(options, name+" "+d.String())
+			options = append(options, name+" "+display.Duration(d))
 		}
 	}
 	addDuration("delay", policy.Delay)
 	addDuration("max delay", s.Spec.RestartMaxDelay)
 	if policy.MaxAttempts > 0 {
-		options = append(options, "max attempts "+decimal(policy.MaxAttempts))
+		options = append(options, "max attempts "+fmt.Sprint(policy.MaxAttempts))
 	}
 	addDuration("window", policy.Window)
-	return []settingValue{{link{Text: condition}, strings.Join(options, ", ")}}
+	return []Value{{Text: condition, Note: strings.Join(options, ", ")}}
 }
 
-// portValues prefers the allocated ports, since a spec may leave the number to the managers.
-func portValues(s *api.Service) (values []settingValue) {
-	ports := s.Endpoint.GetPorts()
-	if len(ports) == 0 {
-		ports = s.Spec.Endpoint.GetPorts()
+// portsOf prefers the allocated ports, since a spec may leave the number to the managers.
+func portsOf(s *api.Service) []*api.PortConfig {
+	if ports := s.Endpoint.GetPorts(); len(ports) > 0 {
+		return ports
 	}
+	return s.Spec.Endpoint.GetPorts()
+}
 
-	for _, p := range ports {
+func portValues(s *api.Service) (values []Value) {
+	for _, p := range portsOf(s) {
 		published := "any free port"
 		if p.PublishedPort != 0 {
 			published = fmt.Sprint(p.PublishedPort)
 		}
 		text := fmt.Sprintf("%s → %d/%s", published, p.TargetPort, display.Word(p.Protocol))
-		values = append(values, settingValue{link{Text: text}, display.Word(p.PublishMode) + " mode"})
+		values = append(values, Value{Text: text, Note: display.Word(p.PublishMode) + " mode"})
 	}
 	return values
 }
 
-func placementValues(p *api.Placement) []settingValue {
+func placementValues(p *api.Placement) []Value {
 	var texts []string
 	for _, preference := range p.GetPreferences() {
 		texts = append(texts, "spread="+preference.GetSpread().GetSpreadDescriptor())
 	}
 	if p.GetMaxReplicas() > 0 {
-		texts = append(texts, "at most "+decimal(p.MaxReplicas)+" on each node")
+		texts = append(texts, "at most "+fmt.Sprint(p.MaxReplicas)+" on each node")
 	}
 	return plain(texts...)
 }
@@ -203,10 +217,10 @@ func placementValues(p *api.Placement) []settingValue {
 func resourcesText(r *api.Resources) string {
 	var parts []string
 	if r.GetNanoCPUs() > 0 {
-		parts = append(parts, fmt.Sprintf("%g CPUs", float64(r.NanoCPUs)/nanoCPUs))
+		parts = append(parts, display.CPUs(r.NanoCPUs))
 	}
 	if r.GetMemoryBytes() > 0 {
-		parts = append(parts, units.BytesSize(float64(r.MemoryBytes))+" of memory")
+		parts = append(parts, display.Size(r.MemoryBytes)+" of memory")
 	}
 	for _, g := range r.GetGeneric() {
 		if d := g.GetDiscreteResourceSpec(); d != nil {
@@ -219,20 +233,20 @@ func resourcesText(r *api.Resources) string {
 }
 
 // mountValues leaves out the options of volume drivers, which often contain the passwords of network file systems.
-func mountValues(mounts []*api.Mount) (values []settingValue) {
+func mountValues(mounts []*api.Mount) (values []Value) {
 	for _, m := range mounts {
-		v := settingValue{link{Text: m.GetTarget()}, display.Word(m.GetType())}
+		v := Value{Text: m.GetTarget(), Note: display.Word(m.GetType())}
 		if m.GetSource() != "" {
 			v.Text = m.Source + " → " + m.Target
 		}
 		if m.GetType() == api.Mount_CLUSTER {
-			v.URL = address("volumes", "text", m.Source)
+			v.Kind, v.Object = kinds.Volume(), m.Source
 		}
 		if driver := m.GetVolumeOptions().GetDriverConfig().GetName(); driver != "" {
 			v.Note += ", driver " + driver
 		}
 		if size := m.GetTmpfsOptions().GetSizeBytes(); size > 0 {
-			v.Note += ", " + units.BytesSize(float64(size))
+			v.Note += ", " + display.Size(size)
 		}
 		if m.GetReadonly() {
 			v.Note += ", read-only"
@@ -242,15 +256,15 @@ func mountValues(mounts []*api.Mount) (values []settingValue) {
 	return values
 }
 
-func networkValues(spec *api.ServiceSpec, names map[string]string) (values []settingValue) {
+func networkValues(spec *api.ServiceSpec, names map[string]string) (values []Value) {
 	attachments := spec.Task.Networks
 	if len(attachments) == 0 {
 		attachments = spec.Networks
 	}
 	for _, a := range attachments {
-		v := settingValue{link: link{Text: shortID(a.GetTarget())}}
+		v := Value{Text: a.GetTarget()}
 		if name, ok := names[a.GetTarget()]; ok {
-			v.link = link{name, address("networks", "text", name)}
+			v = Value{Text: name, Kind: kinds.Network(), Object: name}
 		}
 		if len(a.GetAliases()) > 0 {
 			v.Note = "as " + strings.Join(a.Aliases, ", ")
@@ -260,11 +274,49 @@ func networkValues(spec *api.ServiceSpec, names map[string]string) (values []set
 	return values
 }
 
-// fileValue returns the line of a secret or a config. view is the list that has it.
-func fileValue(view, name, file string) settingValue {
-	v := settingValue{link: link{name, address(view, "text", name)}}
-	if file != "" && file != name {
-		v.Note = "as " + file
+// fileValue returns the line of a secret or a config. file may be nil.
+func fileValue(k *kinds.Kind, name string, file *api.FileTarget) Value {
+	v := Value{Text: name, Kind: k, Object: name}
+	if file == nil {
+		return v
+	}
+
+	v.Note = fmt.Sprintf("mode %04o", file.Mode)
+	if file.Name != "" && file.Name != name {
+		v.Note = "as " + file.Name + ", " + v.Note
 	}
 	return v
+}
+
+// rolloutValues describes how an update replaces tasks. u is nil for a job.
+func rolloutValues(u *api.UpdateConfig) []Value {
+	if u == nil {
+		return nil
+	}
+
+	parts := []string{fmt.Sprintf("%d at a time", u.Parallelism), display.Word(u.Order)}
+	if u.Parallelism == 0 {
+		parts[0] = "all at once"
+	}
+	if u.Canary > 0 {
+		parts = append(parts, "held after "+display.Count(u.Canary, "canary task"))
+	}
+	if d, err := types.DurationFromProto(u.Delay); err == nil && d > 0 {
+		parts = append(parts, "delay "+display.Duration(d))
+	}
+	if d, err := types.DurationFromProto(u.Monitor); err == nil {
+		parts = append(parts, "monitor "+display.Duration(d))
+	}
+	return plain(strings.Join(append(parts, display.Word(u.FailureAction)+" on failure"), ", "))
+}
+
+func dependencyValues(dependencies []*api.Dependency) (values []Value) {
+	for _, d := range dependencies {
+		v := Value{Text: d.GetService(), Note: "must be " + display.Word(d.GetCondition())}
+		if d.GetOptional() {
+			v.Note += ", optional"
+		}
+		values = append(values, v)
+	}
+	return values
 }
