@@ -136,7 +136,7 @@ func Explain(ctx context.Context, c *client.Client, s *api.Service, nodes map[st
 
 // AddClues adds the end of a failed task's log, and the command that asks the engine if that may help.
 func (e *Explanation) AddClues(ctx context.Context, c *client.Client) {
-	e.Clues = append(e.Clues, clues(ctx, c, e.summary.Service, e.tasks, e.nodes)...)
+	e.Clues = append(e.Clues, Clues(ctx, c, e.summary.Service, e.tasks, e.nodes)...)
 }
 
 // Print prints the state of the service, and below it the reasons for that, each after an indent.

@@ -19,9 +19,9 @@ import (
 	"holdfast/internal/terminal/display"
 )
 
-// clues returns the end of a failed task's log, and the command that asks the engine if that may help. It starts no relay. It cannot fail,
+// Clues returns the end of a failed task's log, and the command that asks the engine if that may help. It starts no relay. It cannot fail,
 // because the explanation before it is of use without it.
-func clues(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
+func Clues(ctx context.Context, c *client.Client, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	suspects := diagnosis.Suspects(s, tasks, nodes, time.Now())
 	if len(suspects) == 0 {
 		return nil
@@ -56,7 +56,8 @@ func askEngines(
 	if len(suspects) == 0 {
 		last := diagnosis.LastExited(tasks)
 		if last == nil {
-			return glance.PrintLines(env.Printer(), "", []string{"no engine was asked, because no task has a container that has exited or is starting"})
+			const why = "no engine was asked, because no task has a container that has exited or is starting"
+			return glance.PrintLines(env.Printer(), "", []string{why})
 		}
 		suspects = append(suspects, last)
 	}
