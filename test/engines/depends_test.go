@@ -47,7 +47,8 @@ func TestDependencies(t *testing.T) {
 	m.ctl("node", "join-engine", "--host", "unix://"+e.dir+"/docker.sock")
 	m.ctl("stack", "deploy", "--detach", "-c", file, "demo")
 	testcluster.Wait(t, "a reason", func(context.Context) error {
-		if why := m.ctl("service", "why", "demo_web"); !strings.Contains(why, "demo_web.1 is ready, waiting until the service demo_db is healthy") {
+		why := m.ctl("service", "why", "demo_web")
+		if !strings.Contains(why, "demo_web.1 is ready, waiting until the service demo_db is healthy") {
 			return fmt.Errorf("why says %s", why)
 		}
 		return nil

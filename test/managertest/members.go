@@ -94,7 +94,9 @@ func (c cluster) Status(ctx context.Context, _ *holdfast.StatusRequest) (*holdfa
 	}
 
 	at := c.store.Status()
-	r := &holdfast.StatusResponse{ClusterID: ClusterID, Term: 1, Format: c.store.ClusterFormat(), Revision: at.Revision, Members: members.Members}
+	r := &holdfast.StatusResponse{
+		ClusterID: ClusterID, Term: 1, Format: c.store.ClusterFormat(), Revision: at.Revision, Members: members.Members,
+	}
 	for _, member := range r.Members {
 		if member.Leader {
 			r.Leader = member.RaftID

@@ -46,7 +46,8 @@ func TestAtomicDeployment(t *testing.T) {
 		t.Errorf("the leader was killed when the history was %s", h)
 	}
 	const reason = "error: stack shop: release 2 has failed: service shop_web: update paused due to failure or early termination of task "
-	if r.Code != 1 || !strings.Contains(r.Err, reason) || !strings.Contains(r.Err, "the stack is back at release 1, which was deployed again as release 3") {
+	const back = "the stack is back at release 1, which was deployed again as release 3"
+	if r.Code != 1 || !strings.Contains(r.Err, reason) || !strings.Contains(r.Err, back) {
 		t.Errorf("the second release: %+v", r)
 	}
 	if h, err := history(t.Context(), f.Leader()); err != nil || h != "1 superseded, 2 failed, 3 deployed" {

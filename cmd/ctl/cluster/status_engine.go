@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/model/clusterstate"
 )
 
-// unfedWarnings names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left or
-// is stopped, so ctl asks the engine of this machine.
+// unfedWarnings names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left
+// or is stopped, so ctl asks the engine of this machine.
 func unfedWarnings(ctx context.Context, env *command.Env, c *client.Client, names []string) (all []string) {
 	if own, ok := askOwnEngine(ctx, env, names); ok {
 		if problem := departureOf(ctx, c, own.Swarm); problem != "" {

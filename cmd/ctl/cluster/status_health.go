@@ -90,7 +90,9 @@ func printVerdict(
 }
 
 func byHostname(members []*holdfast.Member) []*holdfast.Member {
-	return slices.SortedStableFunc(slices.Values(members), func(a, b *holdfast.Member) int { return display.CompareNames(a.Hostname, b.Hostname) })
+	return slices.SortedStableFunc(slices.Values(members), func(a, b *holdfast.Member) int {
+		return display.CompareNames(a.Hostname, b.Hostname)
+	})
 }
 
 // stateOf returns the state of a manager. leader may be nil.
@@ -130,7 +132,8 @@ func nextForManagers(members []*holdfast.Member) (next []string) {
 		name := display.ShellWord(m.Hostname)
 		if !m.Reachable {
 			next = append(next, fmt.Sprintf("Start managerd on %s.", m.Hostname),
-				fmt.Sprintf("If %s is gone for good, remove it: ctl member rm %s; then add another manager: ctl cluster token manager", m.Hostname, name))
+				fmt.Sprintf("If %s is gone for good, remove it: ctl member rm %s; then add another manager: ctl cluster token manager",
+					m.Hostname, name))
 		} else if m.StateHash == "differs" {
 			next = append(next, fmt.Sprintf("The state of %s differs from the leader's. Replace that manager: ctl member rm %s", m.Hostname, name))
 		}

@@ -107,7 +107,8 @@ func fieldsOf(p cli.Printer, n *api.Node, manager *api.ManagerStatus, tasks []*a
 		const format = "%s (%s reserved, %s free)"
 		fields = append(fields,
 			cli.Line("CPU", fmt.Sprintf(format, display.CPUs(total.NanoCPUs), display.CPUs(cpus), display.CPUs(max(0, total.NanoCPUs-cpus)))),
-			cli.Line("Memory", fmt.Sprintf(format, display.Size(total.MemoryBytes), display.Size(memory), display.Size(max(0, total.MemoryBytes-memory)))))
+			cli.Line("Memory", fmt.Sprintf(format,
+				display.Size(total.MemoryBytes), display.Size(memory), display.Size(max(0, total.MemoryBytes-memory)))))
 	}
 	return append(fields,
 		cli.Field{Label: "Labels", Lines: glance.Labels(n.Spec.Annotations.Labels)},

@@ -79,7 +79,9 @@ func describe(ctx context.Context, env *command.Env, c *client.Client, name stri
 }
 
 // fieldsOf names the objects of a stack besides its services, and those that have drifted from its release.
-func fieldsOf(ctx context.Context, env *command.Env, c *client.Client, name string, releases []*holdfast.Release) (all []cli.Field, _ error) {
+func fieldsOf(
+	ctx context.Context, env *command.Env, c *client.Client, name string, releases []*holdfast.Release,
+) (all []cli.Field, _ error) {
 	ofStack := holdfast.Selector{Labels: map[string]string{namespace: name}}
 	for _, k := range []*kinds.Kind{kinds.Network(), kinds.Secret(), kinds.Config()} {
 		objects, err := client.Collect(command.Find(ctx, c, k, &holdfast.ListRequest{Selector: ofStack, KeysOnly: true}))

@@ -73,7 +73,8 @@ func (o *rmOptions) removeAll(ctx context.Context, env *command.Env, c *client.C
 	return verbs.Each(names, func(name string) error {
 		err := runRm(ctx, env, c, o, name)
 		if err == nil && slices.Contains(withData, name) && !env.Quiet() {
-			env.Notef("The volumes of %s are still on their nodes, but its releases are gone, and with them the record of which nodes those are.", name)
+			env.Notef("The volumes of %s are still on their nodes, but its releases are gone, "+
+				"and with them the record of which nodes those are.", name)
 		}
 		return err
 	})

@@ -102,7 +102,9 @@ func nodeNews(ev client.Event, before, n *api.Node, changed string) string {
 	was, is := before.ManagerStatus, n.ManagerStatus
 	switch {
 	case before.Spec.Availability != n.Spec.Availability:
-		verbs := map[api.NodeSpec_Availability]string{api.NodeSpec_ACTIVE: "activated", api.NodeSpec_PAUSE: "paused", api.NodeSpec_DRAIN: "drained"}
+		verbs := map[api.NodeSpec_Availability]string{
+			api.NodeSpec_ACTIVE: "activated", api.NodeSpec_PAUSE: "paused", api.NodeSpec_DRAIN: "drained",
+		}
 		return verbs[n.Spec.Availability] + by(ev)
 	case changed != "":
 		return "updated (" + changed + ")" + by(ev)

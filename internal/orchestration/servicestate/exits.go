@@ -37,7 +37,8 @@ func crashesOf(tasks []*api.Task, now time.Time, counts func(*api.Task) bool) st
 		}
 	}
 
-	text := fmt.Sprintf("%s keeps exiting: it has failed %d times in a row", cmp.Or(kinds.SlotName(worst, nil), "a task"), worst.SlotState.Crashes)
+	name := cmp.Or(kinds.SlotName(worst, nil), "a task")
+	text := fmt.Sprintf("%s keeps exiting: it has failed %d times in a row", name, worst.SlotState.Crashes)
 	why := lastFailed.GetStatus().Err
 	switch _, _, hasCode := display.ExitCode(why); {
 	case display.IsUnhealthy(why):

@@ -21,7 +21,8 @@ import (
 )
 
 func newSchema(env *command.Env) *cobra.Command {
-	cmd := usage.Group("schema", "Manage the JSON Schemas of kinds", newSchemaSet(env), command.WithoutNames(newSchemaShow(env)), newSchemaRm(env))
+	cmd := usage.Group("schema", "Manage the JSON Schemas of kinds",
+		newSchemaSet(env), command.WithoutNames(newSchemaShow(env)), newSchemaRm(env))
 	cmd.Long = `Manage the JSON Schemas of kinds. The managers refuse a value that does not match the schema of its kind.
 
 A schema is a part of the extension that defines the kind, so "ctl extension history" shows its changes.`

@@ -46,7 +46,8 @@ func NewRestoreWith(
 		}),
 	}
 	confirm.AddFlag(cmd.Flags())
-	cmd.Flags().Var((*VersionNumber)(&r.Number), "version", "`NUMBER` of the version to restore (default: the last version before the current one)")
+	cmd.Flags().Var((*VersionNumber)(&r.Number), "version",
+		"`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd
 }
 

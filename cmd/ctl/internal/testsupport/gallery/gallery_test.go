@@ -98,8 +98,7 @@ func checkAllCommandsAreUsed(t *testing.T, results []result) {
 	walk = func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "ctl ")
 		isUsed := slices.ContainsFunc(results, func(r result) bool { return r.path == path && r.code != cli.ExitUsage })
-		isOnlyGroup := cmd.HasSubCommands() && !cmd.HasAvailableLocalFlags()
-		if cmd.HasParent() && cmd.IsAvailableCommand() && !isOnlyGroup && !isUsed {
+		if cmd.HasParent() && cmd.IsAvailableCommand() && !isOnlyGroup(cmd) && !isUsed {
 			t.Errorf("no story uses %q", cmd.CommandPath())
 		}
 		for _, sub := range cmd.Commands() {

@@ -38,7 +38,7 @@ func hintsParse(r result) error {
 		// A hint with placeholders, or with only the command, tells the user what to fill in.
 		isPattern := len(rest) == 0 || regexp.MustCompile(`\b[A-Z]+\b|\[|--help`).MatchString(found[1])
 		switch {
-		case cmd.HasSubCommands() && !cmd.HasAvailableLocalFlags():
+		case isOnlyGroup(cmd):
 			return fmt.Errorf("%q is no command", found[0])
 		case isPattern:
 			continue

@@ -45,7 +45,10 @@ func (s *stage) connect(endpoint string) *client.Client {
 		_ = c.Close()
 	})
 	collecting.Go(func() {
-		for ev := range c.Watch(s.t.Context(), client.WatchOptions{Initial: true}) {
+		for ev, err := range c.Watch(s.t.Context(), client.WatchOptions{Initial: true}) {
+			if err != nil { // the story has ended
+				return
+			}
 			if o := ev.Object.Value(); o != nil && id.Valid(o.GetID()) {
 				s.ids.Store(o.GetID()[:cli.ShortID], true)
 			}

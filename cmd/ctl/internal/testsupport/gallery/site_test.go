@@ -233,11 +233,14 @@ func (s site) maintain() {
 
 func (s site) store() {
 	s.begin("09-store")
-	const widgets = "kind: widget\nname: a\nvalue: {color: %s, size: 3, zip: \"007\"}\n---\nkind: widget\nname: b\nttl: 2h\nvalue: {color: blue}\n"
+	const widgets = "kind: widget\nname: a\nvalue: {color: %s, size: 3, zip: \"007\"}\n---\n" +
+		"kind: widget\nname: b\nttl: 2h\nvalue: {color: blue}\n"
 	s.write("widgets.yml", fmt.Sprintf(widgets, "red"))
 	s.write("schema1.json", `{"required": ["color"]}`)
 	s.write("schema2.json", `{"required": ["color"], "properties": {"size": {"type": "integer"}}}`)
-	s.change(0, "resource apply -f $DIR/widgets.yml", "resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json")
+	s.change(0,
+		"resource apply -f $DIR/widgets.yml", "resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json",
+	)
 
 	interrupt := s.meanwhile("watch resources")
 	s.write("widgets.yml", fmt.Sprintf(widgets, "green"))

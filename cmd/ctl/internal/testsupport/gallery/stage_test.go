@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/root"
@@ -185,8 +187,10 @@ func (s *stage) runUntil(ctx context.Context, line string, f form) result {
 	path := strings.TrimPrefix(strings.TrimPrefix(cmd.CommandPath(), "ctl"), " ")
 
 	// The flag goes right after the command, because what follows may be for another program.
-	hasOwnForm := slices.Contains(args, "-o") || slices.Contains(args, "-q") || slices.Contains(args, "--format") || slices.Contains(args, "--pretty")
-	if hasOwnForm || slices.Contains(args, "--help") || cmd.HasSubCommands() && !cmd.HasAvailableLocalFlags() || !cmd.HasParent() {
+	choosesForm := func(arg string) bool {
+		return slices.Contains([]string{"-o", "-q", "--format", "--pretty", "--help"}, arg)
+	}
+	if slices.ContainsFunc(args, choosesForm) || isOnlyGroup(cmd) || !cmd.HasParent() {
 		f.output = ""
 	} else if f.output != "" {
 		args = slices.Insert(args, len(strings.Fields(path)), "--output", f.output)
@@ -199,6 +203,10 @@ func (s *stage) runUntil(ctx context.Context, line string, f form) result {
 		line: line, form: f, path: path, code: cli.ExitCode(err),
 		stdout: stdout.text.String(), stderr: stderr.text.String(), screen: shared.String(),
 	}
+}
+
+func isOnlyGroup(cmd *cobra.Command) bool {
+	return cmd.HasSubCommands() && !cmd.HasAvailableLocalFlags()
 }
 
 // A screen has the lines of both streams, without those that were erased.
