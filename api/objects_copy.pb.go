@@ -888,6 +888,10 @@ func (m *Resource) CopyInto(c *Resource) {
 	if m.TTL != nil {
 		c.TTL = &types.Duration{Seconds: m.TTL.Seconds, Nanos: m.TTL.Nanos, XXX_unrecognized: bytes.Clone(m.TTL.XXX_unrecognized)}
 	}
+	c.Finalizers = slices.Clone(m.Finalizers)
+	if m.DeletedAt != nil {
+		c.DeletedAt = &types.Timestamp{Seconds: m.DeletedAt.Seconds, Nanos: m.DeletedAt.Nanos, XXX_unrecognized: bytes.Clone(m.DeletedAt.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

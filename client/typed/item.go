@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/gogo/protobuf/types"
@@ -28,6 +29,12 @@ type Item[T any] struct {
 	// Session is the ID of the Session that the item belongs to, or empty. The cluster removes the item soon after the session has ended.
 	// A write that joins a session which has ended fails with errkind.Refused. It needs cluster format 4.
 	Session string
+	// Owner is the KIND/NAME of the item that owns this one, or empty. The owner must exist, and its deletion deletes this item first.
+	// Put keeps the stored owner if this is empty. It needs cluster format 7.
+	Owner string
+	// Finalizers names the cleanups that must be done before the item is removed. Put keeps the stored ones if this is empty. It needs
+	// cluster format 7.
+	Finalizers []string
 
 	// The cluster sets the following fields, and writes ignore them. They are empty for an item that the current transaction has created.
 	ID         string
@@ -35,6 +42,7 @@ type Item[T any] struct {
 	Generation uint64 // rises with each change of anything but the status
 	CreatedAt  time.Time
 	UpdatedAt  time.Time
+	DeletedAt  time.Time // zero unless the item was deleted, and still waits for its finalizers or its children
 }
 
 // codec converts between items and resources.
@@ -76,6 +84,7 @@ func (c codec[T]) statusOf(value *T) reflect.Value {
 func (c codec[T]) decode(r *api.Resource) (Item[T], error) {
 	item := Item[T]{
 		Name: r.Annotations.Name, Labels: maps.Clone(r.Annotations.Labels), TTL: kinds.TTL(r), Session: r.SessionID,
+		Owner: r.Owner, Finalizers: slices.Clone(r.Finalizers),
 	}
 	item = withMeta(item, r)
 	var value T
@@ -93,6 +102,7 @@ func (c codec[T]) decode(r *api.Resource) (Item[T], error) {
 func withMeta[T any](item Item[T], r *api.Resource) Item[T] {
 	item.ID, item.Revision, item.Generation = r.ID, r.Meta.Version.Index, r.Meta.Generation
 	item.CreatedAt, item.UpdatedAt = timeOf(r.Meta.CreatedAt), timeOf(r.Meta.UpdatedAt)
+	item.DeletedAt = timeOf(r.DeletedAt)
 	return item
 }
 
@@ -112,7 +122,7 @@ func unmarshal(path string, a *types.Any, into any) error {
 // encode returns an item as a new resource.
 func (c codec[T]) encode(item Item[T]) (r *api.Resource, err error) {
 	r = &api.Resource{Kind: c.kind, Annotations: api.Annotations{Name: item.Name, Labels: maps.Clone(item.Labels)}}
-	r.SessionID = item.Session
+	r.SessionID, r.Owner, r.Finalizers = item.Session, item.Owner, slices.Clone(item.Finalizers)
 	if item.TTL != 0 {
 		r.TTL = types.DurationProto(item.TTL)
 	}
@@ -165,6 +175,7 @@ func (c codec[T]) change(stored *api.Resource, fn func(*Item[T]) error) (*api.Re
 	}
 	next := *stored
 	next.Annotations.Labels, next.TTL, next.SessionID = after.Annotations.Labels, after.TTL, after.SessionID
+	next.Owner, next.Finalizers = after.Owner, after.Finalizers
 	next.Payload = merge(reflect.TypeFor[T](), stored.Payload, before.Payload, after.Payload)
 	if after.Status.Equal(before.Status) {
 		return &next, nil

@@ -41,6 +41,8 @@ func resource() Description[*api.Resource] {
 				}
 				return []string{r.SessionID}
 			}},
+			{Name: FieldOwner, Values: ownerKeys},
+			{Name: FieldDeleting, Values: deletingKeys},
 		},
 		Columns: []Column[*api.Resource]{{"KIND", (*api.Resource).GetKind}},
 		Keys: func(r *api.Resource) *api.Resource {

@@ -1,0 +1,22 @@
+package typed
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/api"
+)
+
+// Release removes a finalizer from an item that Insert or a read has returned. It succeeds if the item does not have that finalizer. It
+// never changes a later item with the same name, and fails with errkind.NotFound instead.
+func (t *Table[T]) Release(ctx context.Context, item Item[T], finalizer string) error {
+	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
+		if stored.ID != item.ID {
+			return nil, t.notFound(item.Name)
+		}
+
+		next := *stored
+		next.Finalizers = slices.DeleteFunc(slices.Clone(stored.Finalizers), func(name string) bool { return name == finalizer })
+		return &next, nil
+	})
+}
