@@ -172,6 +172,7 @@ func (s *services) leaderTasks() []leader.Task {
 		s.feeder,
 		s.handBack,
 		s.expiry,
+		&leader.Deletions{Store: m.Store},
 		controls(&controllers.Services{
 			Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed,
 		}),

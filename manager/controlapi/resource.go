@@ -48,10 +48,10 @@ func (s *Server) UpdateResource(ctx context.Context, req *api.UpdateResourceRequ
 	return &api.UpdateResourceResponse{Resource: o}, nil
 }
 
-// RemoveResource removes a resource.
+// RemoveResource removes a resource. It refuses one with children or finalizers, because its reply cannot say that the resource remains.
 func (s *Server) RemoveResource(ctx context.Context, req *api.RemoveResourceRequest) (*api.RemoveResourceResponse, error) {
 	_, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		_, err := rules.Remove(tx, store.Resources.AnyTable, req.ResourceID, 0)
+		_, err := rules.RemoveAtOnce(tx, store.Resources.AnyTable, req.ResourceID, 0, false)
 		return err
 	})
 	if err != nil {

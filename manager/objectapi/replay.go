@@ -3,11 +3,12 @@ package objectapi
 import (
 	"cmp"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/query"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -44,7 +45,7 @@ func (s *Server) replay(r *holdfast.TxnRequest, result store.Result) ([]*holdfas
 		}
 		results[i] = p.object(k, cmp.Or(result.Given[id], id), operation.GetRemove() != nil)
 		if r.KeysOnly {
-			results[i] = query.Wrap(k.Describe().Keys(results[i].Value()))
+			results[i] = keysOf(k, results[i].Value())
 		}
 	}
 	return results, nil
@@ -125,9 +126,9 @@ func (p pastTxn) existed(id string) bool {
 
 // object returns an object as the transaction left it, or as it was before if the transaction removed it.
 func (p pastTxn) object(k *store.AnyTable, id string, removed bool) *holdfast.Object {
-	var o state.Object
-	if !removed {
-		o = k.Get(p.after, id)
+	o := k.Get(p.after, id)
+	if r, _ := o.(*api.Resource); removed && !kinds.IsDeleting(r) { // a removal may have only marked a resource
+		o = nil
 	}
 	if o == nil && p.before != nil {
 		o = k.Get(p.before, id)

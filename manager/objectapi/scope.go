@@ -1,6 +1,7 @@
 package objectapi
 
 import (
+	"cmp"
 	"context"
 
 	"holdfast/api"
@@ -8,6 +9,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/manager/internal/auth/rights"
+	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -42,6 +44,8 @@ func (s *Server) checkScope(tx *store.Tx, who *rights.Rights, operation *holdfas
 	switch {
 	case operation.GetCreate() != nil:
 		return checkCreate(tx, who, k, operation.GetCreate().Value())
+	case restored != nil && stored == nil:
+		return cmp.Or(who.CheckUpdate(restored), who.CheckOwners(nil, restored))
 	case restored != nil && !who.Hides(stored):
 		return who.CheckUpdate(restored)
 	case stored == nil || who.Hides(stored):
@@ -54,11 +58,26 @@ func (s *Server) checkScope(tx *store.Tx, who *rights.Rights, operation *holdfas
 	if service, ok := given.(*api.Service); ok && !operation.GetUpdate().SpecOnly {
 		return rights.Checker{Differ: s.differ}.CheckWhole(who, store.Services.Get(tx, id), service)
 	}
-	return checkSession(tx, who, stored, given)
+	return cmp.Or(checkOwners(tx, who, stored, given), checkSession(tx, who, stored, given))
+}
+
+// checkOwners refuses an update that changes the owner of a resource without the rights to do so. The objects may be of other kinds.
+func checkOwners(tx *store.Tx, who *rights.Rights, stored, given state.Object) error {
+	before, _ := stored.(*api.Resource)
+	now, _ := given.(*api.Resource)
+	if before == nil || now == nil {
+		return nil
+	}
+
+	// An update of an outdated spec fails before the rules look for the owner, with an error that tells the caller to read again.
+	if isCurrent := store.Resources.CheckSpecVersion(before, now.Meta.Version.Index) == nil; !isCurrent {
+		return nil
+	}
+	return who.CheckOwners(before, olderclient.KeptResourceFields(tx, before, now))
 }
 
 func checkCreate(tx *store.Tx, who *rights.Rights, k *store.AnyTable, o state.Object) error {
-	if err := who.CheckWrite(o); err != nil {
+	if err := cmp.Or(who.CheckWrite(o), who.CheckOwners(nil, o)); err != nil {
 		return err
 	}
 	// With the ID of a removed object, the caller could purge that object's versions.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
@@ -164,10 +165,7 @@ func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, r
 			o, err = rules.Update(tx, op.Update.Object.Value(), op.Update.SpecOnly)
 		case *holdfast.Operation_Remove:
 			path += ".remove"
-			if op.Remove.Purge {
-				k.Purge(tx, op.Remove.ID)
-			}
-			o, err = rules.Remove(tx, k, op.Remove.ID, op.Remove.Version)
+			o, err = runRemove(tx, k, op.Remove)
 		case *holdfast.Operation_Restore:
 			path += ".restore"
 			o, err = restore(tx, k, op.Restore, restored[i])
@@ -181,7 +179,7 @@ func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, r
 		data := k.Data(tx, o.GetID())
 		switch {
 		case r.KeysOnly:
-			results[i] = query.Wrap(k.Describe().Keys(o))
+			results[i] = keysOf(k, o)
 		case data != nil && k.Describe().Public(data):
 			results[i] = query.Encoded(k.Kind(), data)
 		default:
@@ -198,4 +196,21 @@ func (s *Server) run(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, r
 		}
 	}
 	return results, nil
+}
+
+func runRemove(tx *store.Tx, k *store.AnyTable, r *holdfast.Remove) (state.Object, error) {
+	if r.Purge {
+		return rules.RemoveAtOnce(tx, k, r.ID, r.Version, true)
+	}
+	return rules.Remove(tx, k, r.ID, r.Version)
+}
+
+// keysOf returns the result of an operation for a request with KeysOnly. A resource keeps its mark, which says that it still exists.
+func keysOf(k *store.AnyTable, o state.Object) *holdfast.Object {
+	keys := k.Describe().Keys(o)
+	whole, _ := o.(*api.Resource)
+	if short, ok := keys.(*api.Resource); ok {
+		short.DeletedAt = whole.GetDeletedAt()
+	}
+	return query.Wrap(keys)
 }

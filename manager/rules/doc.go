@@ -11,7 +11,7 @@
 // their arguments, and use no clock or randomness except the transaction's.
 //
 // This package has the operations on each kind of object. Rules that are a subject of their own are in packages under manager/internal:
-// validate, certificates, clusterkeys, olderclient, jobrun and versionrecord.
+// validate, certificates, clusterkeys, olderclient, ownership, jobrun and versionrecord.
 //
 // Errors are of package errkind. Their field is the path in the request, such as
 // spec.task.container.secrets[1].secret_id.

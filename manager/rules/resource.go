@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/rules/olderclient"
+	"holdfast/manager/internal/rules/ownership"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
 )
@@ -21,6 +22,9 @@ const minTTL = time.Second
 
 func createResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 	if err := checkResource(tx, nil, r); err != nil {
+		return nil, err
+	}
+	if err := olderclient.CheckOwnership(tx, nil, r); err != nil {
 		return nil, err
 	}
 	return store.Resources.Create(tx, r)
@@ -38,7 +42,62 @@ func updateResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 	if err := checkResource(tx, old, r); err != nil {
 		return nil, err
 	}
+	if err := olderclient.CheckOwnership(tx, old, r); err != nil {
+		return nil, err
+	}
 	return store.Resources.Update(tx, r)
+}
+
+func removeResource(tx *store.Tx, id string) (*api.Resource, error) {
+	r, err := get(tx, store.Resources, id)
+	if err != nil {
+		return nil, err
+	}
+
+	// For an older client, success has always meant that the resource is gone.
+	if !tx.CallerKnows(kinds.OwnersFormat) {
+		if err := checkGoesAtOnce(tx, r, false); err != nil {
+			return nil, err
+		}
+	}
+	return ownership.Delete(tx, r)
+}
+
+// checkGoesAtOnce refuses a removal that would only mark a resource.
+func checkGoesAtOnce(tx *store.Tx, r *api.Resource, purge bool) error {
+	obstacle := ownership.Obstacle(tx, r)
+	if obstacle == "" {
+		return nil
+	}
+
+	name := kinds.QualifiedName(r.Kind, r.Annotations.Name)
+	if purge {
+		return errkind.New(errkind.Refused, "cannot be purged, because it %s", obstacle).On(store.Resources.Noun(), name).
+			WithHint("only a resource without children and finalizers can be purged, before it is deleted")
+	}
+	return errkind.New(errkind.Refused, "cannot be removed at once, because it %s", obstacle).On(store.Resources.Noun(), name).
+		WithHint("delete it through Objects.Txn, with a client that knows cluster format %d", kinds.OwnersFormat)
+}
+
+// restoreResource gives a resource the spec of an earlier version. Finalizers stand for present cleanups, so it never brings any back.
+func restoreResource(tx *store.Tx, version *api.Resource) (*api.Resource, error) {
+	old, next := store.Resources.Get(tx, version.ID), version.Copy()
+	if kinds.IsDeleting(old) {
+		return nil, errkind.New(errkind.Refused, "is being deleted").
+			On(store.Resources.Noun(), kinds.QualifiedName(old.Kind, old.Annotations.Name)).WithHint("restore it once it is gone")
+	}
+
+	next.Finalizers, next.DeletedAt = old.GetFinalizers(), nil
+	if old != nil {
+		next.Meta, next.Status, next.Owner = old.Meta, old.Status, old.Owner
+		return updateResource(tx, next)
+	}
+
+	next.Meta = api.Meta{}
+	if err := checkResource(tx, nil, next); err != nil {
+		return nil, err
+	}
+	return store.Resources.Create(tx, next)
 }
 
 // checkResource checks a resource that is to be written. old is nil for a new one.
@@ -57,6 +116,7 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 		func() error { return checkResourceFormat(tx, r) },
 		func() error { return checkSession(tx, old, r) },
 		func() error { return checkStillExpires(tx, old, r) },
+		func() error { return ownership.Check(tx, old, r) },
 		func() error { return checkValue(tx, old, r) },
 	), store.Resources.Noun(), r.Annotations.Name)
 }

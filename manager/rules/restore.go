@@ -14,6 +14,7 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 	name := t.Describe().Name(version)
 	old := t.Get(tx, version.GetID())
 	service, isService := version.(*api.Service)
+	resource, isResource := version.(*api.Resource)
 	now, _ := old.(*api.Service)
 	if isService {
 		if err := checkNotOneOff(service); err != nil {
@@ -34,6 +35,8 @@ func Restore(tx *store.Tx, t *store.AnyTable, version state.Object, rollback boo
 		return untyped(Earlier.createService(tx, again))
 	case isService:
 		return untyped(Earlier.replaceSpec(tx, now.ID, &now.Meta.Version, &service.Spec, Earlier.storeAlone))
+	case isResource:
+		return untyped(restoreResource(tx, resource))
 	case old == nil && t.Kind() == holdfast.Kind_KIND_NODE:
 		return nil, errkind.New(errkind.Refused, "was removed").On(t.Noun(), name).WithHint("join the node to the cluster again")
 	case old == nil:

@@ -81,7 +81,7 @@ func rulesOf(t *store.AnyTable) rules {
 	}
 	d := described{t}
 	if t.Kind() == holdfast.Kind_KIND_RESOURCE {
-		return rules{create: writeFunc(createResource), update: writeFunc(updateResource), remove: d.remove}
+		return rules{create: writeFunc(createResource), update: writeFunc(updateResource), remove: removeFunc(removeResource)}
 	}
 	if t.Kind() == holdfast.Kind_KIND_EXTENSION {
 		return rules{create: writeFunc(createExtension), update: writeFunc(updateExtension), remove: d.remove}
@@ -160,19 +160,43 @@ func Update(tx *store.Tx, o state.Object, specOnly bool) (state.Object, error) {
 }
 
 // Remove removes an object of any kind and returns it. If version is not 0, it must be the object's current version.
+//
+// A resource with children or finalizers is only marked as deleted, and the result has DeletedAt set. The leader removes it later.
 func Remove(tx *store.Tx, t *store.AnyTable, id string, version uint64) (state.Object, error) {
-	if id == "" {
-		return nil, errcode.Empty.At("id").On(t.Noun(), "")
-	}
-	if _, err := query.ByID(tx, t, id); err != nil {
+	if _, err := forRemoval(tx, t, id, version); err != nil {
 		return nil, err
 	}
-	if version != 0 {
-		if err := checkVersion(tx, t, id, version); err != nil {
+	return rulesOf(t).remove(tx, id)
+}
+
+// RemoveAtOnce is like Remove, but refuses a resource that Remove would only mark. With purge, it also forgets the object's versions.
+func RemoveAtOnce(tx *store.Tx, t *store.AnyTable, id string, version uint64, purge bool) (state.Object, error) {
+	o, err := forRemoval(tx, t, id, version)
+	if err != nil {
+		return nil, err
+	}
+	if r, ok := o.(*api.Resource); ok {
+		if err := checkGoesAtOnce(tx, r, purge); err != nil {
 			return nil, err
 		}
 	}
+
+	if purge {
+		t.Purge(tx, id)
+	}
 	return rulesOf(t).remove(tx, id)
+}
+
+// forRemoval returns the object that is to be removed. If version is not 0, it must be the object's current version.
+func forRemoval(tx *store.Tx, t *store.AnyTable, id string, version uint64) (state.Object, error) {
+	if id == "" {
+		return nil, errcode.Empty.At("id").On(t.Noun(), "")
+	}
+	o, err := query.ByID(tx, t, id)
+	if err != nil || version == 0 {
+		return o, err
+	}
+	return o, checkVersion(tx, t, id, version)
 }
 
 // checkVersion fails with errkind.OutOfSequence unless version is the object's current version.

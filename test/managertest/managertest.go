@@ -208,6 +208,7 @@ func (m *Manager) Elect() {
 	p.workers.Store(workers)
 	tasks := []leader.Task{
 		workers,
+		&leader.Deletions{Store: m.store},
 		&stackapi.Recorder{Store: m.store, Clock: m.now},
 		&controllers.FutureTimes{Store: m.store, Clock: m.now},
 		&controllers.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},

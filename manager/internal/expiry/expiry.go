@@ -185,13 +185,14 @@ func (s *Server) handleDue(tx *store.Tx) error {
 	if wait, _ := s.deadlines.next(); wait < -maxLateness {
 		most = store.MaxOperations
 	}
-	for count, removed, bytes := 0, 0, 0; hasRoom(count, bytes) && removed < most; count++ {
+	var batch leader.Batch
+	for removed := 0; batch.Room() > 0 && removed < most; {
 		d, ok := s.deadlines.takeDue()
 		if !ok {
 			break
 		}
 		r, left := store.Resources.Get(tx, d.id), time.Until(d.at)
-		bytes += r.Size()
+		batch.Add(r.Size())
 		switch {
 		case r.GetTTL() == nil: // it was removed, or no longer expires
 		case r.Meta.SpecVersion.Index != d.spec || kinds.TTL(r) != d.ttl:

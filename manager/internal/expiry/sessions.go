@@ -62,7 +62,7 @@ func (s sessions) clear(ctx context.Context, in Store) error {
 // sweep is the result of one transaction that removes the resources of sessions.
 type sweep struct {
 	alive, emptied []string // IDs of sessions
-	count, bytes   int      // of the removed resources
+	batch          leader.Batch
 }
 
 func (w *sweep) run(tx *store.Tx, suspects []string) error {
@@ -95,15 +95,11 @@ func (w *sweep) take(tx *store.Tx, session string) (ids []string, complete bool,
 		return nil, false, err
 	}
 	for o := range members {
-		if !hasRoom(w.count, w.bytes) {
+		if w.batch.Room() == 0 {
 			return ids, false, nil
 		}
-		ids, w.count, w.bytes = append(ids, o.GetID()), w.count+1, w.bytes+o.Size()
+		ids = append(ids, o.GetID())
+		w.batch.Add(o.Size())
 	}
 	return ids, true, nil
-}
-
-// hasRoom reports whether a transaction that has removed some resources can remove another one of any size.
-func hasRoom(count, bytes int) bool {
-	return count < store.MaxOperations && bytes+store.MaxObjectBytes <= store.MaxTransactionBytes
 }

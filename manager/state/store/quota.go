@@ -10,7 +10,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/protofield"
 	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 )
 
@@ -31,7 +33,16 @@ func IsLease(r *api.Resource) bool {
 	return r.TTL.Size() > 0 && resourceOverhead+contentOf(r) <= maxLeaseBytes
 }
 
-func contentOf(r *api.Resource) int { return r.Annotations.Size() + r.Payload.Size() + r.Status.Size() }
+// contentOf returns the size of what clients store in a resource. What a deletion adds does not count, so that no quota refuses one.
+func contentOf(r *api.Resource) int {
+	bytes := r.Annotations.Size() + r.Payload.Size() + r.Status.Size() + len(r.Owner)
+	for _, name := range r.Finalizers {
+		if name != kinds.ChildrenFinalizer {
+			bytes += len(name)
+		}
+	}
+	return bytes
+}
 
 // size is the size of some resources, or a change of that size.
 type size struct{ all, leases int }
@@ -49,8 +60,8 @@ type usage struct {
 
 func (u usage) clone() usage { return usage{u.total, maps.Clone(u.byKind)} }
 
-// count adds a resource, or subtracts it if sign is -1. content is the size of its annotations, payload and status. The meta does not
-// count, so that an update with a value of the same size never grows.
+// count adds a resource, or subtracts it if sign is -1. content is the result of contentOf. The meta does not count, so that an update
+// with a value of the same size never grows.
 func (u *usage) count(kind string, content int, expires bool, sign int) {
 	bytes := resourceOverhead + content
 	s := size{all: sign * bytes}
@@ -75,8 +86,21 @@ func (u *usage) countEncoded(r record, sign int) {
 	if !r.exists() {
 		return
 	}
-	content := len(part(r.data, fieldResourceAnnotations)) + len(part(r.data, fieldResourcePayload)) + len(part(r.data, fieldResourceStatus))
-	u.count(Resources.resourceKind(r.data), content, len(part(r.data, fieldResourceTTL)) > 0, sign)
+
+	content, expires := 0, false
+	for f := range protofield.All(r.data) { // the leader has encoded it, so it is well-formed
+		switch f.Number {
+		case fieldResourceAnnotations, fieldResourcePayload, fieldResourceStatus, fieldResourceOwner:
+			content += len(f.Bytes)
+		case fieldResourceFinalizers:
+			if string(f.Bytes) != kinds.ChildrenFinalizer {
+				content += len(f.Bytes)
+			}
+		case fieldResourceTTL:
+			expires = len(f.Bytes) > 0
+		}
+	}
+	u.count(Resources.resourceKind(r.data), content, expires, sign)
 }
 
 // follow counts the changes of a transaction.

@@ -23,6 +23,10 @@ const (
 	fieldResourcePayload     = 5
 	fieldResourceStatus      = 1000
 	fieldResourceTTL         = 1001
+	fieldResourceSession     = 1002
+	fieldResourceOwner       = 1003
+	fieldResourceFinalizers  = 1004
+	fieldResourceDeletedAt   = 1005
 )
 
 // kindAndName returns the derived index of a table, or nil if it has none.

@@ -180,7 +180,7 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	if err != nil {
 		return err
 	}
-	if n := len(next.data); n > MaxObjectBytes {
+	if n := len(next.data); n > MaxObjectBytes && !continuesDeletion(c) {
 		return (&errkind.Error{
 			Kind: errkind.Limit, Max: "1 MiB", Msg: fmt.Sprintf("object of %d bytes is over the limit of 1 MiB", n),
 		}).On(t.Noun(), t.config.Kind.Name(c.New))

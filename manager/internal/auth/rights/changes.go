@@ -69,7 +69,8 @@ func (c Checker) forbidden(r *Rights, change state.Change, all []state.Change) s
 	isPermitted := false
 	switch o := change.Object().(type) {
 	case *api.Resource:
-		isPermitted = r.CheckWrite(o) == nil && (change.Old == nil || r.CheckWrite(change.Old) == nil)
+		mayWrite := r.CheckWrite(o) == nil && (change.Old == nil || r.CheckWrite(change.Old) == nil)
+		isPermitted = mayWrite && r.CheckOwners(change.Old, change.New) == nil
 	case *api.Extension:
 		isPermitted = change.Old == nil && r.CheckWrite(o) == nil
 	case *api.Release:

@@ -2,6 +2,7 @@ package rights
 
 import (
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -88,6 +89,24 @@ func (r *Rights) CheckWrite(o state.Object) error {
 		}
 	default:
 		return r.lacks("change %ss", store.KindOf(o).Noun)
+	}
+	return nil
+}
+
+// CheckOwners refuses to set, change or drop the owner of a resource unless the caller may write the old and the new owner. It checks only
+// their names, so the error does not show whether they exist. The objects may be nil, or of other kinds.
+func (r *Rights) CheckOwners(old, now state.Object) error {
+	before, _ := old.(*api.Resource)
+	after, _ := now.(*api.Resource)
+	if r == nil || after == nil || strings.EqualFold(before.GetOwner(), after.Owner) {
+		return nil
+	}
+
+	for _, owner := range []string{before.GetOwner(), after.Owner} {
+		kind, name, isQualified := strings.Cut(owner, "/") // the rules refuse any other name
+		if isQualified && !r.covers(kind, name, true) {
+			return r.lacks("write the owner %.400s", owner)
+		}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state"
@@ -35,7 +36,7 @@ func demandOf(request state.Request, changes []state.Change, admitsLeases bool) 
 			d.removed += sizeOf(c.Old)
 			shrinks = shrinks || !trimsHistory
 		case keepsClusterRunning(c.New, admitsLeases):
-		case scalesDown(c), beginsRemoval(c):
+		case scalesDown(c), beginsRemoval(c), advancesDeletion(c):
 			d.added += sizeOf(c.New)
 			shrinks = true
 		default:
@@ -87,6 +88,16 @@ func beginsRemoval(c state.Change) bool {
 		return ok && marked.GetPendingDelete()
 	}
 	return c.Old != nil && !isMarked(c.Old) && isMarked(c.New)
+}
+
+// advancesDeletion reports whether a change marks a resource as deleted, or releases a finalizer of a marked one.
+func advancesDeletion(c state.Change) bool {
+	old, existed := c.Old.(*api.Resource)
+	now, _ := c.New.(*api.Resource)
+	if !existed || !kinds.IsDeleting(now) {
+		return false
+	}
+	return !kinds.IsDeleting(old) || len(now.Finalizers) < len(old.Finalizers)
 }
 
 // isBookkeeping reports whether a change only records what else the transaction does.

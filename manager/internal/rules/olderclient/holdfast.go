@@ -5,9 +5,12 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state/store"
 )
 
@@ -112,13 +115,32 @@ func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 // KeptResourceFields returns a resource that a client has sent back, with the stored fields that the client does not know.
 func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource {
 	const formatSessions = 4
-	if tx.CallerKnows(formatSessions) {
+	if tx.CallerKnows(kinds.OwnersFormat) {
 		return sent
 	}
+
 	kept := *sent
-	kept.SessionID = cmp.Or(sent.SessionID, stored.SessionID)
+	kept.Owner, kept.DeletedAt = cmp.Or(sent.Owner, stored.Owner), cmp.Or(sent.DeletedAt, stored.DeletedAt)
+	if len(sent.Finalizers) == 0 {
+		kept.Finalizers = stored.Finalizers
+	}
+	if !tx.CallerKnows(formatSessions) {
+		kept.SessionID = cmp.Or(sent.SessionID, stored.SessionID)
+	}
 	if !tx.CallerKnows(store.FormatResources) {
 		kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
 	}
 	return &kept
+}
+
+// CheckOwnership refuses a change of the owner or the finalizers by a client that does not know them. Its protobuf library may have copied
+// them from another resource, as unknown fields. stored is nil for a new resource, and kept is the result of KeptResourceFields otherwise.
+func CheckOwnership(tx *store.Tx, stored, kept *api.Resource) error {
+	isSame := kept.Owner == stored.GetOwner() && slices.Equal(kept.Finalizers, stored.GetFinalizers())
+	isStale := stored != nil && stored.Meta.Version.Index != kept.Meta.Version.Index // the store refuses that with a better error
+	if isSame || isStale || tx.CallerKnows(kinds.OwnersFormat) {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "only a client that knows cluster format %d can set an owner or finalizers", kinds.OwnersFormat).
+		On(store.Resources.Noun(), kept.Annotations.Name).WithHint("send the header %s: %d", wire.Format, kinds.OwnersFormat)
 }
