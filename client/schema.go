@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/schemaversion"
 )
 
 // schemaAttempts limits how often SetSchema starts again because another client has changed the extension.
@@ -19,7 +20,10 @@ const schemaAttempts = 5
 // SetSchema gives a kind of resource a JSON Schema, and returns the kind's extension. It creates the extension if there is none. It writes
 // nothing if the kind has this schema already, so any caller may then call it. A nil schema removes the schema.
 //
-// SetSchema fails with errkind.Refused if stored resources do not match a schema that is not forced. The error names them.
+// Unless the schema is forced, SetSchema fails with errkind.Refused in three cases:
+//   - Stored resources do not match the schema. The error names them.
+//   - Its version, the keyword "x-holdfast-version", is lower than that of the stored schema. A missing keyword means 0.
+//   - It differs from the stored schema, and both have the same positive version.
 func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema) (e *api.Extension, err error) {
 	for range schemaAttempts {
 		e, err = c.trySchema(ctx, kind, schema)
@@ -27,7 +31,7 @@ func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema)
 			break
 		}
 	}
-	if failed, ok := errors.AsType[*errkind.Error](err); ok {
+	if failed, ok := errors.AsType[*errkind.Error](err); ok && !strings.HasPrefix(failed.Field, "schema") {
 		_, failed.Field, _ = strings.Cut(failed.Field, ".extension.") // the caller knows nothing of the transaction
 	}
 	return e, err
@@ -52,6 +56,12 @@ func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema)
 			{Kind: holdfast.Kind_KIND_EXTENSION, ID: e.ID, Test: &holdfast.Precondition_Version{Version: e.Meta.Version.Index}},
 		}
 	}
+
+	// The managers check this too, but only from cluster format 7, and only for callers who may change the schema.
+	if err := schemaversion.CheckChange(e.Schema, schema); err != nil {
+		return nil, errkind.Naming(err, "extension", e.Annotations.Name)
+	}
+
 	e.Schema = schema
 	object.SetValue(e)
 	reply, err := c.Objects().Txn(ctx, request)

@@ -93,3 +93,30 @@ func TestSchemaChecksEachWriteOfABatch(t *testing.T) {
 		<-done
 	}
 }
+
+// awaitNewestFormat waits until the new cluster has raised its format.
+func (f *fixture) awaitNewestFormat() {
+	f.t.Helper()
+	f.scopedBundle("anybody")
+}
+
+func TestOlderProgramKeepsNewerSchema(t *testing.T) {
+	f := newFixture(t)
+	worker := f.scoped(f.remote, "worker", "widget")
+	const newer, older = `{"x-holdfast-version": 2}`, `{"x-holdfast-version": 1, "properties": {"color": {"const": "blue"}}}`
+	stored, err := f.c.SetSchema(f.ctx, "widget", &api.Schema{JSON: newer})
+	check(t, err)
+
+	for _, program := range []*fixture{f, worker} {
+		_, err = typed.OpenWithSchema[widget](f.ctx, program.c, "widget", older)
+		check(t, err)
+		_, err = typed.OpenWithSchema[widget](f.ctx, program.c, "widget", `{"x-holdfast-version": 2, "type": "object"}`)
+		wantError(t, err, errkind.Refused, "extension widget: schema: the new schema differs")
+	}
+	_, err = f.c.SetSchema(f.ctx, "widget", &api.Schema{JSON: older})
+	wantError(t, err, errkind.Refused, "has version 1")
+
+	now, err := f.c.SetSchema(f.ctx, "widget", &api.Schema{JSON: newer})
+	check(t, err)
+	want(t, now.Meta.Version.Index, stored.Meta.Version.Index)
+}

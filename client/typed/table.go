@@ -10,6 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/schemaversion"
 )
 
 const resources = holdfast.Kind_KIND_RESOURCE
@@ -21,6 +22,8 @@ type Table[T any] struct {
 	held   *sync.Map         // has the IDs of the items that stand for sessions of Hold
 	only   holdfast.Selector // the names of a View; empty for a whole table
 	codec[T]
+
+	schemaVersion uint64 // of the schema that the program has given to OpenWithSchema
 }
 
 // Open returns the table with a name, such as "widget". It creates the extension with that name if there is none. T must be a type that
@@ -49,6 +52,10 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 
 // OpenWithSchema is Open, and gives the table a JSON Schema (draft 2020-12). From then on, the managers refuse values that do not match it,
 // whoever writes them. It replaces another schema, which only an admin may do. It fails with errkind.Refused if stored items do not match.
+//
+// Give the schema a version, as in {"x-holdfast-version": 2}, and raise it with each change. If the stored schema has a higher version,
+// OpenWithSchema opens the table and writes nothing, so an older program cannot take a schema back. It fails with errkind.Refused if the
+// stored schema has the same positive version, but other content.
 func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema string) (*Table[T], error) {
 	codec, err := newCodec[T](kind)
 	if err != nil {
@@ -57,10 +64,12 @@ func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema s
 	if kind == "" {
 		return nil, errkind.Field("kind", "is empty")
 	}
-	if _, err := c.SetSchema(latest(ctx), kind, &api.Schema{JSON: schema}); err != nil {
+
+	own := &api.Schema{JSON: schema}
+	if _, err := c.SetSchema(latest(ctx), kind, own); err != nil && !errors.Is(err, schemaversion.ErrOlder) {
 		return nil, err
 	}
-	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec}, nil
+	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec, schemaVersion: schemaversion.Of(own)}, nil
 }
 
 // Create adds an item. It fails with errkind.Exists if the name is taken.

@@ -1,16 +1,21 @@
 package rules
 
 import (
+	"errors"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/schema"
+	"holdfast/internal/model/schemaversion"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
 func createExtension(tx *store.Tx, e *api.Extension) (*api.Extension, error) {
-	if err := checkExtension(tx, e, described{store.Extensions.AnyTable}.check(tx, nil, e)); err != nil {
+	if err := checkExtension(tx, nil, e, described{store.Extensions.AnyTable}.check(tx, nil, e)); err != nil {
 		return nil, err
 	}
 	return store.Extensions.Create(tx, e)
@@ -21,20 +26,48 @@ func updateExtension(tx *store.Tx, e *api.Extension) (*api.Extension, error) {
 	if err != nil {
 		return nil, err
 	}
+	if KeepsNewerSchema(tx, old, e) {
+		return old, nil
+	}
 	if e.Schema == nil && !tx.CallerKnows(store.FormatSchemas) { // it has dropped the field without knowing
 		kept := *e
 		kept.Schema, e = old.Schema, &kept
 	}
 	updated, err := typed[*api.Extension](described{store.Extensions.AnyTable}.update(tx, e))
-	return updated, checkExtension(tx, e, err)
+	return updated, checkExtension(tx, old.Schema, e, err)
 }
 
-// checkExtension checks the schema of an extension, unless there is an error already.
-func checkExtension(tx *store.Tx, e *api.Extension, err error) error {
+// KeepsNewerSchema reports whether an update succeeds without changing anything, because a client that knows no versions of schemas sends
+// an older schema. Such a program sets its schema whenever it starts, and could not start after a refusal. The objects may be nil, or of
+// other kinds.
+func KeepsNewerSchema(tx *store.Tx, stored, given state.Object) bool {
+	old, _ := stored.(*api.Extension)
+	e, _ := given.(*api.Extension)
+	if old == nil || !hasVersionRules(tx, e.GetSchema()) || tx.CallerKnows(kinds.OwnersFormat) {
+		return false
+	}
+
+	changesOnlySchema := e.Annotations.Equal(old.Annotations) && e.Description == old.Description
+	return changesOnlySchema && errors.Is(schemaversion.CheckChange(old.Schema, e.Schema), schemaversion.ErrOlder)
+}
+
+// hasVersionRules reports whether the version of a new schema must be checked. A schema that is too large is refused anyway, and must not
+// be parsed under the write lock.
+func hasVersionRules(tx *store.Tx, s *api.Schema) bool {
+	return s != nil && len(s.JSON) <= schema.MaxBytes && store.FormatOf(tx) >= kinds.OwnersFormat
+}
+
+// checkExtension checks the schema of an extension, unless there is an error already. stored is its earlier schema, or nil.
+func checkExtension(tx *store.Tx, stored *api.Schema, e *api.Extension, err error) error {
 	if err != nil || e.Schema == nil {
 		return err
 	}
-	if err = checkFormat(tx, e); err == nil {
+
+	err = checkFormat(tx, e)
+	if err == nil && hasVersionRules(tx, e.Schema) {
+		err = schemaversion.CheckChange(stored, e.Schema)
+	}
+	if err == nil {
 		err = tx.CheckSchema(e)
 	}
 	return errkind.Naming(err, store.Extensions.Noun(), e.Annotations.Name)

@@ -143,3 +143,52 @@ func TestOneTransactionCannotDodgeItsOwnSchema(t *testing.T) {
 		}
 	}
 }
+
+func versioned(version int, rest string) *api.Schema {
+	return &api.Schema{JSON: fmt.Sprintf(`{"x-holdfast-version": %d%s}`, version, rest)}
+}
+
+func TestSchemaVersions(t *testing.T) {
+	w := newWorld(t).withPresentFormat()
+	wantStored := func(want *api.Schema) {
+		t.Helper()
+		all, err := store.Extensions.FindAll(w.Root(), store.All())
+		if err != nil || !all[0].Schema.Equal(want) {
+			t.Errorf("got %v, %v; want %v", all, err, want)
+		}
+	}
+
+	says(t, w.try(setSchema(&api.Schema{JSON: `{"x-holdfast-version": "2"}`})), errkind.Invalid, "whole number")
+	w.must(setSchema(versioned(2, "")))
+	says(t, w.try(setSchema(versioned(1, ""))), errkind.Refused, "has version 1, but the stored schema has version 2")
+	says(t, w.try(setSchema(versioned(2, `, "type": "object"`))), errkind.Refused, "both have version 2")
+
+	// A client of release 0.7.0 succeeds with an older schema, and changes nothing.
+	w.request.KnownFormat = 6
+	w.must(setSchema(versioned(1, "")))
+	w.must(setSchema(&api.Schema{JSON: positive}))
+	wantStored(versioned(2, ""))
+	says(t, w.try(setSchema(versioned(2, `, "type": "object"`))), errkind.Refused, "both have version 2")
+	w.must(setSchema(versioned(3, "")))
+	wantStored(versioned(3, ""))
+
+	forced := &api.Schema{JSON: versioned(1, "").JSON, Forced: true}
+	w.must(setSchema(forced))
+	wantStored(forced)
+	w.must(setSchema(nil))
+	wantStored(nil)
+}
+
+// A leader of release 0.7.0 may take over in its format, so the managers promise nothing there.
+func TestSchemaVersionsNeedTheirFormat(t *testing.T) {
+	w := newWorld(t)
+	w.must(func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{Format: 6})
+		return err
+	})
+
+	w.must(setSchema(versioned(2, "")))
+	if err := w.try(setSchema(versioned(1, ""))); err != nil {
+		t.Error(err)
+	}
+}

@@ -38,11 +38,12 @@ func newSchemaSet(env *command.Env) *cobra.Command {
 		Long: `Set the JSON Schema of a kind. If no extension defines the kind yet, the extension is created.
 The schema is read as draft 2020-12, unless its "$schema" names draft 7.
 
-The command fails if stored resources do not match the schema, and names them.`,
+The command fails if stored resources do not match the schema, and names them. It also fails if the keyword
+"x-holdfast-version" is lower than in the stored schema, or if the schema changes and a positive version stays the same.`,
 		Example: "  ctl resource schema set widget widget.schema.json -m 'require a color'",
 		Args:    usage.ExactArgs(2),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "set the schema even if stored resources do not match it")
+	cmd.Flags().BoolVar(&force, "force", false, "set the schema even if stored resources do not match it, or its version is not higher")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readSchema(env, args[1]) // before --timeout begins, since standard input may be slow
 		if err != nil {
@@ -52,7 +53,7 @@ The command fails if stored resources do not match the schema, and names them.`,
 			e, err := c.SetSchema(ctx, args[0], &api.Schema{JSON: text})
 			if misfits, ok := errors.AsType[*errkind.Error](err); ok && misfits.Kind == errkind.Refused && isAboutSchema(misfits) {
 				if !force {
-					return misfits.WithHint("repair or remove them, or add --force")
+					return misfits.WithHint("%s", strings.Replace(misfits.Hint, "force the schema", "add --force", 1))
 				}
 				env.Notef("warning: %s", misfits.Msg)
 				e, err = c.SetSchema(ctx, args[0], &api.Schema{JSON: text, Forced: true})
