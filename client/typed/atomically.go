@@ -31,6 +31,11 @@ const (
 // A transaction that writes can depend on 511 names and lists, and can change 512 items with 4 MiB. Only errkind.UnknownOutcome leaves it
 // open whether the transaction was committed.
 //
+// The order of the writes does not matter for owners: the commit sends owners before their children, and removals last. After its own
+// Delete, a transaction finds the item absent, even if the commit will only mark it as being deleted. If the transaction creates that name
+// again, the commit then fails with errkind.Exists, and nothing is written. Its changes to an item before the Delete are stored only if the
+// item has finalizers.
+//
 // The history records the distinct reasons that the writes give with client.WithMessage, joined by semicolons. A read with client.ReadAt,
 // and a write with a request ID other than that of ctx, fail with errkind.Invalid.
 //
@@ -70,7 +75,7 @@ func attempt(ctx context.Context, c *client.Client, fn func(context.Context) err
 	if err == nil {
 		tx.noteClaims(results)
 	}
-	return errkind.Is(err, errkind.OutOfSequence), err
+	return errkind.Is(err, errkind.OutOfSequence), tx.explain(err)
 }
 
 // commit writes resources, behind the fences in ctx. It returns their IDs and meta.

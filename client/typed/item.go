@@ -2,6 +2,7 @@ package typed
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -30,10 +31,10 @@ type Item[T any] struct {
 	// A write that joins a session which has ended fails with errkind.Refused. It needs cluster format 4.
 	Session string
 	// Owner is the KIND/NAME of the item that owns this one, or empty. The owner must exist, and its deletion deletes this item first.
-	// Put keeps the stored owner if this is empty. It needs cluster format 7.
+	// Put keeps the stored owner if this is empty, and Update can clear it. It needs cluster format 7.
 	Owner string
-	// Finalizers names the cleanups that must be done before the item is removed. Put keeps the stored ones if this is empty. It needs
-	// cluster format 7.
+	// Finalizers names the cleanups that must be done before the item is removed. Put keeps the stored ones if this is empty, and
+	// Update can clear them. It needs cluster format 7.
 	Finalizers []string
 
 	// The cluster sets the following fields, and writes ignore them. They are empty for an item that the current transaction has created.
@@ -200,9 +201,14 @@ func (c codec[T]) encodeStatus(value *T) (status *types.Any, err error) {
 }
 
 // replace returns a stored resource with the content of a new one. If T has no status, the stored status belongs to others, and stays.
+// So do the owner and the finalizers, unless the new resource has some.
 func (c codec[T]) replace(stored, with *api.Resource) *api.Resource {
 	next := *stored
 	next.Annotations.Labels, next.TTL, next.SessionID, next.Payload = with.Annotations.Labels, with.TTL, with.SessionID, with.Payload
+	next.Owner = cmp.Or(with.Owner, stored.Owner)
+	if len(with.Finalizers) > 0 {
+		next.Finalizers = with.Finalizers
+	}
 	if c.status != nil {
 		next.Status = with.Status
 	}

@@ -72,7 +72,7 @@ func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema s
 	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec, schemaVersion: schemaversion.Of(own)}, nil
 }
 
-// Create adds an item. It fails with errkind.Exists if the name is taken.
+// Create adds an item. It fails with errkind.Exists if the name is taken, even by an item that is being deleted.
 func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
 	_, err := t.Insert(ctx, item)
 	return err
@@ -108,6 +108,8 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
 // fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
+//
+// Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted.
 func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 	r, err := t.encode(item)
 	if err != nil {
@@ -116,6 +118,10 @@ func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 	return t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (*api.Resource, error) {
 		if stored == nil {
 			return r, nil
+		}
+		if kinds.IsDeleting(stored) {
+			return nil, errkind.New(errkind.Refused, "is being deleted, so it cannot be replaced").On(t.kind, item.Name).
+				WithHint("wait until it is gone, or change it with Update")
 		}
 		return t.replace(stored, r), nil
 	})
@@ -164,12 +170,15 @@ func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) er
 }
 
 // Delete removes an item. It fails with errkind.NotFound if there is none.
+//
+// An item with finalizers or children stays, and gets a DeletedAt. The cluster then deletes its children, and removes the item once its
+// finalizers are released. Deleting such an item again succeeds, and changes nothing.
 func (t *Table[T]) Delete(ctx context.Context, name string) error {
 	return t.modify(ctx, name, func(*api.Resource) (*api.Resource, error) { return nil, nil })
 }
 
-// DeleteItem removes an item that Insert or a read has returned, even if it has changed since. It never removes a later item with the same
-// name, and fails with errkind.NotFound instead.
+// DeleteItem is Delete for an item that Insert or a read has returned, even if it has changed since. It never removes a later item with the
+// same name, and fails with errkind.NotFound instead.
 func (t *Table[T]) DeleteItem(ctx context.Context, item Item[T]) error {
 	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
 		if stored.ID != item.ID {

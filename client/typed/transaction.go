@@ -29,8 +29,9 @@ func (k key) compare(other key) int {
 // entry is what a transaction knows about a name. A nil resource means that the name is absent.
 type entry struct {
 	read, now *api.Resource
-	messages  []string // the reasons that its writes have given
-	claims    *claims  // of the table that has created or replaced the item, or nil
+	deleted   *api.Resource // the stored resource as the transaction saw it when it deleted it, or nil
+	messages  []string      // the reasons that its writes have given
+	claims    *claims       // of the table that has created or replaced the item, or nil
 }
 
 // transaction is one attempt of Atomically.
@@ -152,6 +153,9 @@ func (tx *transaction) write(ctx context.Context, k key, stored, r *api.Resource
 		return errOvertaken
 	}
 	tx.noteWrite(ctx, k)
+	if r == nil && stored.GetID() != "" {
+		e.deleted = stored
+	}
 	e.now, e.claims = r, cmp.Or(by, e.claims)
 	if message := messageIn(ctx); message != "" {
 		e.messages = append(slices.Clip(e.messages), message)
@@ -165,9 +169,9 @@ func (tx *transaction) end() (preconditions []*holdfast.Precondition, operations
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	tx.ended = true
-	for _, k := range slices.SortedFunc(maps.Keys(tx.items), key.compare) {
+	keys := slices.SortedFunc(maps.Keys(tx.items), key.compare)
+	for _, k := range keys {
 		e := tx.items[k]
-		operations = append(operations, e.operations()...)
 		switch {
 		case e.read == nil:
 			absent := &holdfast.Precondition_Exists{Exists: false}
@@ -180,7 +184,7 @@ func (tx *transaction) end() (preconditions []*holdfast.Precondition, operations
 		unchanged := &holdfast.Precondition_Unchanged{Unchanged: u.Copy()}
 		preconditions = append(preconditions, &holdfast.Precondition{Kind: resources, Test: unchanged})
 	}
-	return preconditions, operations, tx.compacted
+	return preconditions, operationsOf(tx.items, keys), tx.compacted
 }
 
 // failed returns the reason why the transaction must not commit, or nil.
@@ -196,7 +200,7 @@ func (tx *transaction) withOptions(ctx context.Context) context.Context {
 	defer tx.mu.Unlock()
 	var messages []string
 	for _, e := range tx.items {
-		if len(e.operations()) > 0 {
+		if e.isChanged() {
 			messages = append(messages, e.messages...)
 		}
 	}
@@ -222,17 +226,61 @@ func (tx *transaction) noteClaims(results []*holdfast.Object) {
 	}
 }
 
-// operations returns what turns the resource that was read into the present one.
-func (e entry) operations() []*holdfast.Operation {
-	switch {
-	case e.read == nil && e.now == nil, e.read != nil && e.read.Equal(e.now):
+// isChanged reports whether the transaction must write something for the name.
+func (e entry) isChanged() bool {
+	if e.read == nil {
+		return e.now != nil
+	}
+	return !e.read.Equal(e.now)
+}
+
+// isRemoved reports whether the resource that was read is deleted. Another one may have been created with its name.
+func (e entry) isRemoved() bool { return e.read != nil && e.now.GetID() == "" }
+
+// isRecreated reports whether the resource that was read is deleted, and another one is created with its name.
+func (e entry) isRecreated() bool { return e.isRemoved() && e.now != nil }
+
+// changesOwner reports whether a stored resource stays, and gets another owner or none.
+func (e entry) changesOwner() bool {
+	return e.read != nil && !e.isRemoved() && !strings.EqualFold(e.read.Owner, e.now.Owner)
+}
+
+// removal returns the operations that delete the resource that was read, if any.
+func (e entry) removal() []*holdfast.Operation {
+	if !e.isRemoved() {
 		return nil
-	case e.read == nil:
+	}
+
+	// Finalizers decide whether the resource outlives its deletion, so the changes before that deletion matter.
+	hasFinalizers := len(e.read.Finalizers) > 0 || len(e.deleted.Finalizers) > 0
+	if hasFinalizers && !e.read.Equal(e.deleted) {
+		return []*holdfast.Operation{update(e.deleted), remove(e.read)}
+	}
+	return []*holdfast.Operation{remove(e.read)}
+}
+
+// write returns the operation that creates or updates the present resource, if any.
+func (e entry) write() []*holdfast.Operation {
+	switch {
+	case e.now == nil || !e.isChanged():
+		return nil
+	case e.now.ID == "":
 		return []*holdfast.Operation{create(e.now)}
-	case e.now == nil:
-		return []*holdfast.Operation{remove(e.read)}
-	case e.now.ID == "": // it was deleted and created again
-		return []*holdfast.Operation{remove(e.read), create(e.now)}
 	}
 	return []*holdfast.Operation{update(e.now)}
+}
+
+// explain adds a hint if a commit has failed because a deletion has not freed its name. The preconditions cover all other names.
+func (tx *transaction) explain(err error) error {
+	e, ok := errors.AsType[*errkind.Error](err)
+	if !ok || e.Kind != errkind.Exists {
+		return err
+	}
+
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	if !slices.ContainsFunc(slices.Collect(maps.Values(tx.items)), entry.isRecreated) {
+		return err
+	}
+	return e.WithHint("an item with finalizers or children keeps its name after Delete; wait until it is gone, and create the new one then")
 }
