@@ -11,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 )
 
 type verb string
@@ -31,6 +32,8 @@ type write struct {
 	labels        map[string]*string // to set or, if nil, to remove
 	ttl           *types.Duration    // nil keeps what is stored
 	session       *string            // the ID of the session to join, or "" to leave it; nil keeps what is stored
+	owner         *string            // KIND/NAME, or "" for none; nil keeps what is stored
+	finalizers    *[]string          // nil keeps what is stored
 
 	dropsLabels, dropsTTL bool // the stored ones go first
 }
@@ -54,6 +57,9 @@ func (w *write) apply(stored *api.Resource) (_ *api.Resource, err error) {
 		return nil, errcode.NotFound.New().On(noun, w.target.String())
 	case w.verb == verbDelete:
 		return nil, nil
+	case w.verb == verbPut && kinds.IsDeleting(stored): // the success of a PUT promises that the item stays
+		return nil, errkind.New(errkind.Refused, "is being deleted, so it cannot be replaced").On(noun, w.target.String()).
+			WithHint("wait until it is gone, or use a PATCH")
 	case stored != nil:
 		r = *stored
 	}
@@ -63,6 +69,12 @@ func (w *write) apply(stored *api.Resource) (_ *api.Resource, err error) {
 	}
 	if w.session != nil {
 		r.SessionID = *w.session
+	}
+	if w.owner != nil {
+		r.Owner = *w.owner
+	}
+	if w.finalizers != nil {
+		r.Finalizers = *w.finalizers
 	}
 	if r.Payload, err = w.applyJSON("value", r.Payload, w.value); err != nil {
 		return nil, err

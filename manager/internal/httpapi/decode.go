@@ -50,6 +50,9 @@ func (o object) refuseUnknown(known []string) error {
 
 func isNull(data json.RawMessage) bool { return string(data) == "null" }
 
+// has reports whether an object has a field, which may be null.
+func (o object) has(field string) bool { return o[field] != nil }
+
 // isSet reports whether an object has a field that is not null.
 func (o object) isSet(field string) bool { return o[field] != nil && !isNull(o[field]) }
 
@@ -92,12 +95,13 @@ func (o object) elements(field string) (all []json.RawMessage, _ error) {
 	return all, nil
 }
 
-// decodeItem decodes the body of a PUT or a PATCH. It accepts what a GET has returned.
+// decodeItem decodes the body of a PUT or a PATCH. It accepts what a GET has returned. It ignores meta, so that a copy of an item
+// gets neither its owner nor its finalizers.
 func decodeItem(body []byte, w *write) error {
 	if err := jsonvalue.CheckEnclosing("body", body, 1); err != nil {
 		return err
 	}
-	o, err := decodeObject(body, "value", "labels", "ttl", "session", "status", "version", "kind", "name")
+	o, err := decodeObject(body, "value", "labels", "ttl", "session", "status", "owner", "finalizers", "version", "kind", "name", "meta")
 	if err != nil {
 		return err
 	}
@@ -127,7 +131,8 @@ func (w *write) decodeFields(o object) (err error) {
 	}
 	w.value, w.status = o["value"], o["status"]
 	w.dropsLabels, w.dropsTTL = w.verb == verbPut || isNull(o["labels"]), w.verb == verbPut || isNull(o["ttl"])
-	switch hasContent := w.value != nil || w.status != nil || o["labels"] != nil || o["ttl"] != nil || o["session"] != nil; {
+	hasContent := slices.ContainsFunc([]string{"value", "status", "labels", "ttl", "session", "owner", "finalizers"}, o.has)
+	switch {
 	case w.verb == verbPut && w.value == nil:
 		return errcode.Missing.At("value").WithHint(`send an object such as {"value": {"color": "red"}}`)
 	case w.verb == verbPatch && isNull(w.value):
@@ -138,25 +143,46 @@ func (w *write) decodeFields(o object) (err error) {
 	if w.labels, err = decodeLabels(o["labels"]); err != nil {
 		return err
 	}
-	if w.session, err = decodeSession(o); err != nil {
+	if w.session, err = decodeReference(o, "session", "to take an item out of its session, use null"); err != nil {
+		return err
+	}
+	if err := w.decodeOwnership(o); err != nil {
 		return err
 	}
 	w.ttl, err = decodeTTL(o)
 	return err
 }
 
-// decodeSession returns the value for write.session. An empty ID comes from a variable that was not set, and must not make an item
-// permanent.
-func decodeSession(o object) (session *string, _ error) {
-	id, err := o.text("session")
-	if err == nil && o.isSet("session") && id == "" {
-		return nil, errcode.Empty.At("session").WithHint("to take an item out of its session, use null")
+// decodeReference returns the value for write.session or write.owner. An empty text comes from a variable that was not set, and must not
+// make an item permanent. hint is for that error.
+func decodeReference(o object, field, hint string) (reference *string, _ error) {
+	text, err := o.text(field)
+	if err == nil && o.isSet(field) && text == "" {
+		return nil, errcode.Empty.At(field).WithHint("%s", hint)
 	}
 
-	if o["session"] != nil {
-		session = &id
+	if o.has(field) {
+		reference = &text
 	}
-	return session, err
+	return reference, err
+}
+
+// decodeOwnership decodes the owner and the finalizers. The store checks their spelling.
+func (w *write) decodeOwnership(o object) (err error) {
+	w.owner, err = decodeReference(o, "owner", "to take an item away from its owner, use null")
+	if err != nil || !o.has("finalizers") {
+		return err
+	}
+
+	// A body of many empty strings would take several times its size, so the array is counted before it is decoded.
+	if bytes.Count(o["finalizers"], []byte(",")) > store.MaxOperations {
+		return errkind.Field("finalizers", "has too many entries")
+	}
+	w.finalizers = new([]string)
+	if json.Unmarshal(o["finalizers"], w.finalizers) != nil {
+		return errkind.Field("finalizers", `must be an array of names, such as ["cloud"]`)
+	}
+	return nil
 }
 
 // decodeLabels takes numbers and booleans for their text, as ctl does. A label that is null is nil.

@@ -55,7 +55,7 @@ func decodeEach[T any](o object, field string, decode func([]byte) (T, error)) (
 }
 
 func decodeWrite(data []byte) (*write, error) {
-	o, err := decodeObject(data, "op", "kind", "name", "value", "labels", "ttl", "session", "status", "version")
+	o, err := decodeObject(data, "op", "kind", "name", "value", "labels", "ttl", "session", "status", "owner", "finalizers", "version", "meta")
 	if err != nil {
 		return nil, err
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 
@@ -22,6 +24,7 @@ type deletion struct {
 	began  uint64                // revision; 0 before the first list
 
 	hasSelector bool
+	changed     int // how many items it has removed or marked
 	result      deleted
 }
 
@@ -29,6 +32,7 @@ type deletion struct {
 type deleted struct {
 	Revision uint64 `json:"revision,string"`
 	Deleted  int    `json:"deleted"`
+	Deleting int    `json:"deleting,omitempty"` // the items that still wait for their finalizers or their children
 }
 
 func (s *Server) deleteItems(ctx context.Context, q *request) error {
@@ -81,7 +85,7 @@ func (q *request) checkDeletesOnPurpose() error {
 
 func (d *deletion) run(ctx context.Context) error {
 	for failures := 0; ; {
-		if d.result.Deleted > 0 {
+		if d.changed > 0 {
 			ctx = client.WithRequestID(ctx, "")
 		}
 
@@ -127,21 +131,49 @@ func (d *deletion) removeBatch(ctx context.Context) (isLast bool, _ error) {
 		r.Operations = append(r.Operations, operationFor(item, nil))
 	}
 
-	if len(r.Operations) > 0 {
-		reply, err := d.client.Objects().Txn(ctx, r)
-		if err != nil {
-			return false, err
-		}
-		d.result = deleted{Revision: reply.Revision, Deleted: d.result.Deleted + len(r.Operations)}
+	staying, err := d.commit(ctx, r, page.Revision)
+	if err != nil {
+		return false, err
 	}
 
+	// The next list begins at the last name, which early releases may have stored twice. An item that stays must not be counted again.
 	d.list.StartName = last
+	if slices.Contains(staying, last) {
+		d.list.StartName += "\x01"
+	}
 	return page.Continue == "", nil
+}
+
+// commit sends the removals of the items that were listed at a revision. It returns the names of those that are still being deleted.
+func (d *deletion) commit(ctx context.Context, r *holdfast.TxnRequest, listedAt uint64) (staying []string, _ error) {
+	if len(r.Operations) == 0 {
+		return nil, nil
+	}
+	reply, err := d.client.Objects().Txn(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+
+	// The removal of an item that was already being deleted changes nothing.
+	for _, o := range reply.Objects {
+		item := o.GetResource()
+		if kinds.IsDeleting(item) {
+			staying = append(staying, item.Annotations.Name)
+		}
+		if !kinds.IsDeleting(item) || item.Meta.Version.Index > listedAt {
+			d.changed++
+		}
+	}
+
+	d.result.Revision = reply.Revision
+	d.result.Deleted += len(r.Operations) - len(staying)
+	d.result.Deleting += len(staying)
+	return staying, nil
 }
 
 // explain returns an error that does not claim that nothing was done, if something was.
 func (d *deletion) explain(q *request, err error) error {
-	if d.result.Deleted == 0 {
+	if d.changed == 0 {
 		return err
 	}
 
@@ -149,6 +181,6 @@ func (d *deletion) explain(q *request, err error) error {
 	if q.problemOf(err).isPassing() {
 		kind = errkind.UnknownOutcome
 	}
-	return errkind.New(kind, "%d items were deleted, but the next batch has failed: %v", d.result.Deleted, err).
+	return errkind.New(kind, "%d items were deleted, but the next batch has failed: %v", d.changed, err).
 		WithHint("to delete the rest, repeat the request")
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
+	"holdfast/manager/state/store"
 )
 
 // target names an item.
@@ -31,8 +32,48 @@ type item struct {
 	Value   json.RawMessage   `json:"value,omitempty"`
 	Status  json.RawMessage   `json:"status,omitempty"`
 	Opaque  bool              `json:"opaque,omitempty"` // the value or the status is left out, because it is not JSON
+	Meta    *meta             `json:"meta,omitempty"`
 }
 
+// meta has the fields of an item that writes ignore.
+type meta struct {
+	Generation uint64   `json:"generation"`
+	Owner      string   `json:"owner,omitempty"`
+	Finalizers []string `json:"finalizers,omitempty"`
+	DeletedAt  string   `json:"deletedAt,omitempty"`
+}
+
+func metaOf(r *api.Resource) *meta {
+	return &meta{Generation: r.Meta.Generation, Owner: r.Owner, Finalizers: r.Finalizers, DeletedAt: timeOf(r.DeletedAt)}
+}
+
+// show returns a whole resource as the client gets it. Below cluster format 7 it has no meta, because the client may send the item back to
+// a manager of release 0.7.0, which refuses unknown fields.
+func (q *request) show(r *api.Resource) item {
+	if !q.showsMeta {
+		// The leader may have written the resource in a format that this manager has not applied yet.
+		provesFormat := r.Owner != "" || len(r.Finalizers) > 0 || kinds.IsDeleting(r)
+		local := q.server.cfg.Local()
+		q.showsMeta = provesFormat || (local != nil && store.FormatOf(local) >= kinds.OwnersFormat)
+	}
+
+	i := itemOf(r)
+	if q.showsMeta {
+		i.Meta = metaOf(r)
+	}
+	return i
+}
+
+// showKeys returns a resource of which the store has sent only the keys. It has meta only to say that it is being deleted.
+func showKeys(r *api.Resource) item {
+	i := itemOf(r)
+	if kinds.IsDeleting(r) {
+		i.Meta = &meta{Generation: r.Meta.Generation, DeletedAt: timeOf(r.DeletedAt)}
+	}
+	return i
+}
+
+// itemOf returns a resource without its meta.
 func itemOf(r *api.Resource) item {
 	i := item{
 		Kind: r.Kind, Name: r.Annotations.Name, Version: r.Meta.Version.Index, Labels: r.Annotations.Labels,
@@ -59,6 +100,7 @@ type change struct {
 	Action   string `json:"action"`
 	Revision uint64 `json:"revision,string"`
 	Item     item   `json:"item"`
+	Previous *item  `json:"previous,omitempty"`
 	Left     bool   `json:"left,omitempty"`
 	More     bool   `json:"more,omitempty"`
 	At       string `json:"at,omitempty"`

@@ -17,9 +17,9 @@ import (
 // Reads and renewals need no body, but clients send what they have at hand, such as the item. This file accepts a body that only repeats
 // what is true anyway. It refuses one that asks for something else, because the request would not do that.
 
-// itemFields returns the fields of an item, as a GET returns them.
+// itemFields returns the fields of an item, as a GET returns them or a PUT takes them.
 func itemFields() []string {
-	return []string{"version", "ttl", "kind", "name", "value", "labels", "status", "session", "opaque"}
+	return []string{"version", "ttl", "kind", "name", "value", "labels", "status", "session", "opaque", "meta", "owner", "finalizers"}
 }
 
 // refuseFields refuses the body of a route that has none, unless it repeats the URL, or is the item that is being read.
@@ -57,7 +57,7 @@ func errNotRenewable(field string) *errkind.Error {
 // renewalBody is the body of a request that renews an item.
 type renewalBody struct {
 	object
-	write // has the condition, the labels and the time to live
+	write // has the condition, the labels, the time to live, the owner and the finalizers
 }
 
 // changedField returns a field of the body that differs from the item, or "". It does not look at the status.
@@ -71,6 +71,10 @@ func (b *renewalBody) changedField(stored *api.Resource) string {
 		return "labels"
 	case b.isSet("session") && b.spelling("session") != stored.SessionID:
 		return "session"
+	case b.owner != nil && !strings.EqualFold(*b.owner, stored.Owner):
+		return "owner"
+	case b.finalizers != nil && !slices.Equal(*b.finalizers, stored.Finalizers):
+		return "finalizers"
 	}
 	return ""
 }

@@ -68,7 +68,7 @@ func (q *request) decodeRenewal(ctx context.Context) (_ *renewalBody, err error)
 			return err
 		}
 		b.ttl, err = decodeTTL(o)
-		return cmp.Or(err, o.checkTarget(q.target))
+		return cmp.Or(err, b.decodeOwnership(o), o.checkTarget(q.target))
 	})
 	return b, err
 }

@@ -38,8 +38,9 @@ type request struct {
 
 	stall *stall // only for a watch
 
-	held     int  // bytes; see hold
-	hasBegun bool // the status was sent
+	held      int  // bytes; see hold
+	hasBegun  bool // the status was sent
+	showsMeta bool // the cluster is known to have format 7; see show
 
 	hasAskedForBody bool // the first read sends "100 Continue" if the client has set the header Expect
 	hasBodyEnded    bool // it was read completely, or reading it has failed

@@ -47,7 +47,7 @@ func routes() []route {
 		{method: http.MethodGet, path: "/v1/history/{kind}/{name}", handle: (*Server).history, parameters: []string{"limit", "continue"}},
 		{
 			method: http.MethodGet, path: "/v1/watch/{kind}", handle: (*Server).watch, isEndless: true,
-			parameters: []string{"prefix", "selector", "after", "initial"},
+			parameters: []string{"prefix", "selector", "after", "initial", "previous"},
 		},
 		{method: http.MethodPost, path: "/v1/renew/{kind}/{name}", handle: (*Server).renew, readsBody: true},
 		{method: http.MethodPost, path: "/v1/transactions", handle: (*Server).transact, readsBody: true},

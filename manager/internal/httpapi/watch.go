@@ -116,6 +116,9 @@ func (w *stream) options() (opts client.WatchOptions, err error) {
 	if opts.Initial, err = w.flag("initial"); err != nil {
 		return opts, err
 	}
+	if opts.Previous, err = w.flag("previous"); err != nil {
+		return opts, err
+	}
 
 	switch last := w.Header.Get(headerPosition); {
 	case opts.Initial && w.query.Has("after"):
@@ -195,7 +198,7 @@ func (w *stream) pass(e client.Event, listsFirst bool) error {
 	}
 	switch e.Type {
 	case client.Present:
-		return w.sendEvent("", "", change{Action: "present", Revision: e.Revision, Item: itemOf(e.Object.GetResource())})
+		return w.sendEvent("", "", change{Action: "present", Revision: e.Revision, Item: w.show(e.Object.GetResource())})
 	case client.Changed:
 		return w.passChange(e)
 	case client.Synced:
@@ -220,14 +223,27 @@ func (w *stream) passChange(e client.Event) error {
 	if isKnown {
 		return nil
 	}
-	err := w.sendEvent("", at.String(), change{
-		Action: actionOf(e.Action), Revision: e.Revision, Item: itemOf(e.Object.GetResource()), Left: e.Left, More: e.More,
-		At: timeOf(e.At), Actor: e.Actor, Message: e.Message,
-	})
+	err := w.sendEvent("", at.String(), w.changeOf(e))
 	if err != nil || e.More {
 		return err
 	}
 	return w.flush()
+}
+
+func (w *stream) changeOf(e client.Event) change {
+	c := change{
+		Action: actionOf(e.Action), Revision: e.Revision, Left: e.Left, More: e.More, At: timeOf(e.At), Actor: e.Actor, Message: e.Message,
+	}
+	if e.Action != holdfast.Action_ACTION_REMOVE {
+		c.Item = w.show(e.Object.GetResource())
+		return c
+	}
+
+	c.Item = itemOf(e.Object.GetResource())
+	if last := e.Previous.GetResource(); last != nil {
+		c.Previous = new(w.show(last))
+	}
+	return c
 }
 
 // passMark says that all changes up to a revision were sent. Its ID keeps a quiet watch ahead of compaction.

@@ -7,8 +7,10 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/rpc/wire"
 )
 
@@ -43,12 +45,30 @@ func (s *Server) writeItem(ctx context.Context, q *request) (err error) {
 	}
 	q.setRevision(done.reply.Revision)
 	if w.verb == verbDelete {
-		q.begin(http.StatusNoContent, "")
-		return nil
+		return q.replyToDelete(ctx, done.reply)
 	}
 	r, status := done.written()
 	q.w.Header().Set("ETag", entityTag(r.Meta.Version.Index))
-	return q.reply(status, itemOf(r))
+	return q.reply(status, q.show(r))
+}
+
+// replyToDelete answers with 204 if the item is gone, and with 202 and the item if it waits for its finalizers or its children.
+func (q *request) replyToDelete(ctx context.Context, reply *holdfast.TxnResponse) error {
+	keys := reply.Objects[0].GetResource()
+	if !kinds.IsDeleting(keys) {
+		q.begin(http.StatusNoContent, "")
+		return nil
+	}
+
+	// The deletion has succeeded, so the keys must do if the rest cannot be read.
+	shown := showKeys(keys)
+	found, err := q.server.client.Objects().Get(client.ReadAt(ctx, reply.Revision), &holdfast.GetRequest{Kind: resources, ID: keys.ID})
+	if err == nil && q.hold(found.Size()) == nil {
+		shown = q.show(found.Object.GetResource())
+	}
+
+	q.w.Header().Set("ETag", entityTag(shown.Version))
+	return q.reply(http.StatusAccepted, shown)
 }
 
 // written returns the item that a PUT or a PATCH has stored. The reply has only its keys, and the plan has the rest.
@@ -89,7 +109,7 @@ func (s *Server) transact(ctx context.Context, q *request) (err error) {
 	result := outcome{Revision: done.reply.Revision}
 	for _, o := range done.reply.Objects {
 		if r := o.GetResource(); r != nil { // the others are new kinds
-			result.Items = append(result.Items, itemOf(r))
+			result.Items = append(result.Items, showKeys(r))
 		}
 	}
 	q.setRevision(result.Revision)

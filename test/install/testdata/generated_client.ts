@@ -1,6 +1,6 @@
 // Calls every endpoint through the types that openapi-typescript has generated, so the compiler checks the calls against the description.
 import createClient from 'openapi-fetch';
-import type { paths } from './api';
+import type { components, paths } from './api';
 
 declare const process: { argv: string[] };
 
@@ -8,6 +8,21 @@ const api = createClient<paths>({ baseUrl: process.argv[2] });
 const item = '/v1/resources/{kind}/{name}';
 const kind = { kind: 'widget' };
 const path = { ...kind, name: 'floor/1/door' };
+
+// The name of an event decides the type of its data.
+export function describe(e: components['schemas']['WatchEvent']): string | undefined {
+  switch (e.event) {
+    case 'reset':
+      return 'reset';
+    case 'synced':
+    case 'progress':
+      return e.data.revision;
+    case 'problem':
+      return e.data.detail;
+    default:
+      return (e.data.previous ?? e.data.item).meta?.owner;
+  }
+}
 
 async function main() {
   const made = await api.PUT(item, { params: { path, header: { 'If-None-Match': '*' } }, body: { value: { color: 'red' }, ttl: '1h' } });
