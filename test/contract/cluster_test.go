@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,14 @@ type item struct {
 	ttl               time.Duration
 	session           string
 	version           uint64 // a write requires it, unless it is 0
+
+	owner      string
+	finalizers string // with commas between them
+	isDeleting bool
+}
+
+func (i item) finalizerList() []string {
+	return strings.FieldsFunc(i.finalizers, func(r rune) bool { return r == ',' })
 }
 
 // guard has the further conditions of a write.
@@ -46,6 +55,17 @@ type door interface {
 	renew(item) error
 	// watch returns the next n changes after a revision, such as "create door".
 	watch(kind, prefix string, after uint64, n int) ([]string, error)
+
+	// amend is an update that can clear the owner and the finalizers, and can change an item that is being deleted.
+	amend(item) error
+	// delete removes an item at any version, and reports whether it is gone.
+	delete(item) (isGone bool, _ error)
+	// transact creates some items and then deletes others, in one revision.
+	transact(created, deleted []item) error
+	// where returns the names of the widgets that a selector matches.
+	where(selector string) (names []string, _ error)
+	// setSchema gives widgets a schema.
+	setSchema(schema string, force bool) error
 
 	// startSession returns the ID of a session, which is a leadership unless the election is empty.
 	startSession(election string) (string, error)
@@ -123,6 +143,14 @@ func (c *cluster) scoped(rights ...api.KindRight) door {
 		issued, err = c.admin.Scopes().IssueScopedCertificate(ctx, r)
 		return err
 	})
+	return c.open(c, ca.Bundle{Key: key, Chain: issued.Certificate, Roots: issued.Roots})
+}
+
+// asAdmin returns the door with a certificate that has no scope.
+func (c *cluster) asAdmin() door {
+	key, request, err := ca.NewRequest()
+	r := &holdfast.IssueCertificateRequest{Name: "admin", CSR: must(request, err), TTL: types.DurationProto(time.Hour)}
+	issued := must(c.admin.Cluster().IssueCertificate(c.context(), r))
 	return c.open(c, ca.Bundle{Key: key, Chain: issued.Certificate, Roots: issued.Roots})
 }
 

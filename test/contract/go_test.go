@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"time"
 
+	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/client/typed"
@@ -30,12 +32,17 @@ func (d goDoor) table(kind string) *typed.Table[json.RawMessage] {
 }
 
 func (i item) typed() typed.Item[json.RawMessage] {
-	return typed.Item[json.RawMessage]{Name: i.name, Value: json.RawMessage(i.value), TTL: i.ttl, Session: i.session}
+	return typed.Item[json.RawMessage]{
+		Name: i.name, Value: json.RawMessage(i.value), TTL: i.ttl, Session: i.session, Owner: i.owner, Finalizers: i.finalizerList(),
+	}
 }
 
 func (d goDoor) get(kind, name string) (item, error) {
 	i, err := d.table(kind).Get(d.c.context(), name)
-	return item{kind, name, string(i.Value), i.TTL, i.Session, i.Revision}, err
+	return item{
+		kind, name, string(i.Value), i.TTL, i.Session, i.Revision,
+		i.Owner, strings.Join(i.Finalizers, ","), !i.DeletedAt.IsZero(),
+	}, err
 }
 
 func (d goDoor) list(kind, prefix string) (names []string, _ error) {
@@ -108,3 +115,43 @@ func (d goDoor) startSession(election string) (_ string, err error) {
 }
 
 func (d goDoor) endSession(id string) error { return d.sessions[id].Close() }
+
+func (d goDoor) amend(i item) error {
+	return d.table(i.kind).Update(d.c.context(), i.name, func(stored *typed.Item[json.RawMessage]) error {
+		*stored = i.typed()
+		return nil
+	})
+}
+
+func (d goDoor) delete(i item) (bool, error) {
+	if err := d.remove(i); err != nil {
+		return false, err
+	}
+	_, err := d.table(i.kind).Get(client.ReadAt(d.c.context(), d.client.Revision()), i.name)
+	return errkind.Is(err, errkind.NotFound), nil
+}
+
+func (d goDoor) transact(created, deleted []item) error {
+	table := d.table("widget")
+	return typed.Atomically(d.c.context(), d.client, func(ctx context.Context) (err error) {
+		for _, i := range created {
+			err = errors.Join(err, table.Create(ctx, i.typed()))
+		}
+		for _, i := range deleted {
+			err = errors.Join(err, table.Delete(ctx, i.name))
+		}
+		return err
+	})
+}
+
+func (d goDoor) where(selector string) (names []string, _ error) {
+	items, _, err := d.table("widget").Snapshot(d.c.context(), selector)
+	for _, i := range items {
+		names = append(names, i.Name)
+	}
+	return names, err
+}
+
+func (d goDoor) setSchema(schema string, force bool) error {
+	return errorOf(d.client.SetSchema(d.c.context(), "widget", &api.Schema{JSON: schema, Forced: force}))
+}

@@ -47,6 +47,7 @@ func selectorOf(kind, prefix string) holdfast.Selector {
 func (i item) object(id string) *holdfast.Object {
 	r := &api.Resource{
 		ID: id, Kind: i.kind, Annotations: api.Annotations{Name: i.name}, Payload: jsonvalue.Wrap([]byte(i.value)), SessionID: i.session,
+		Owner: i.owner, Finalizers: i.finalizerList(),
 	}
 	r.Meta.Version.Index = i.version
 	if i.ttl != 0 {
@@ -79,11 +80,16 @@ func creation(o *holdfast.Object) *holdfast.Operation {
 }
 
 func (d grpcDoor) commit(o *holdfast.Operation, g guard) error {
-	ctx := metadata.AppendToOutgoingContext(d.c.context(), "holdfast-format", "6") // as the guide says, so that it can clear fields
+	return errorOf(d.send(g.request(o), g))
+}
+
+func (d grpcDoor) send(r *holdfast.TxnRequest, g guard) (*holdfast.TxnResponse, error) {
+	ctx := metadata.AppendToOutgoingContext(d.c.context(), "holdfast-format", "7") // as the guide says, so that it can clear fields
 	if g.key != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "holdfast-request-id", g.key)
 	}
-	return errkind.FromStatus(errorOf(d.objects.Txn(ctx, g.request(o))))
+	reply, err := d.objects.Txn(ctx, r)
+	return reply, errkind.FromStatus(err)
 }
 
 func (d grpcDoor) read(kind, name string) (*api.Resource, error) {
@@ -93,11 +99,22 @@ func (d grpcDoor) read(kind, name string) (*api.Resource, error) {
 
 func (d grpcDoor) get(kind, name string) (item, error) {
 	r, err := d.read(kind, name)
-	return item{kind, name, string(r.GetPayload().GetValue()), kinds.TTL(r), r.GetSessionID(), r.GetMeta().Version.Index}, err
+	return item{
+		kind, name, string(r.GetPayload().GetValue()), kinds.TTL(r), r.GetSessionID(), r.GetMeta().Version.Index,
+		r.GetOwner(), strings.Join(r.GetFinalizers(), ","), kinds.IsDeleting(r),
+	}, err
 }
 
-func (d grpcDoor) list(kind, prefix string) (names []string, _ error) {
-	page, err := d.objects.List(d.c.context(), &holdfast.ListRequest{Kind: resources, Selector: selectorOf(kind, prefix)})
+func (d grpcDoor) list(kind, prefix string) ([]string, error) {
+	return d.names(selectorOf(kind, prefix))
+}
+
+func (d grpcDoor) where(selector string) ([]string, error) {
+	return d.names(holdfast.Selector{Where: ".kind=widget," + selector})
+}
+
+func (d grpcDoor) names(s holdfast.Selector) (names []string, _ error) {
+	page, err := d.objects.List(d.c.context(), &holdfast.ListRequest{Kind: resources, Selector: s, Sort: holdfast.Sort_SORT_NAME})
 	for _, o := range page.GetObjects() {
 		names = append(names, o.GetResource().Annotations.Name)
 	}
@@ -107,7 +124,9 @@ func (d grpcDoor) list(kind, prefix string) (names []string, _ error) {
 func (d grpcDoor) create(i item, g guard) error { return d.commit(creation(i.object("")), g) }
 
 func (d grpcDoor) update(i item) error {
-	update := &holdfast.Update{Object: i.object(must(d.read(i.kind, i.name)).ID)}
+	stored := must(d.read(i.kind, i.name))
+	update := &holdfast.Update{Object: i.object(stored.ID)}
+	update.Object.GetResource().DeletedAt = stored.DeletedAt // an update sends back what it does not change
 	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Update{Update: update}}, guard{})
 }
 
@@ -152,6 +171,36 @@ func (d grpcDoor) startSession(election string) (string, error) {
 	return session, d.commit(creation(i.object(session)), guard{})
 }
 
-func (d grpcDoor) endSession(id string) error {
-	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: resources, ID: id}}}, guard{})
+func (d grpcDoor) endSession(id string) error { return d.commit(removal(id), guard{}) }
+
+func removal(id string) *holdfast.Operation {
+	return &holdfast.Operation{Op: &holdfast.Operation_Remove{Remove: &holdfast.Remove{Kind: resources, ID: id}}}
+}
+
+func (d grpcDoor) amend(i item) error { return d.update(i) }
+
+func (d grpcDoor) delete(i item) (bool, error) {
+	r, err := d.read(i.kind, i.name)
+	if err != nil {
+		return false, err
+	}
+	reply, err := d.send(guard{}.request(removal(r.ID)), guard{})
+	return err == nil && !kinds.IsDeleting(reply.Objects[0].GetResource()), err
+}
+
+func (d grpcDoor) transact(created, deleted []item) error {
+	r := &holdfast.TxnRequest{}
+	for _, i := range created {
+		r.Operations = append(r.Operations, creation(i.object("")))
+	}
+	for _, i := range deleted {
+		r.Operations = append(r.Operations, removal(must(d.read(i.kind, i.name)).ID))
+	}
+	return errorOf(d.send(r, guard{}))
+}
+
+func (d grpcDoor) setSchema(schema string, force bool) error {
+	o := must(d.objects.Get(d.c.context(), &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: "widget"})).Object
+	o.GetExtension().Schema = &api.Schema{JSON: schema, Forced: force}
+	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}}, guard{})
 }

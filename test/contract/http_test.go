@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -36,6 +37,10 @@ type answer struct {
 	Value   json.RawMessage
 	Item    *answer
 	Items   []answer
+	Meta    struct {
+		Owner, DeletedAt string
+		Finalizers       []string
+	}
 }
 
 func (d httpDoor) open(line string, body object, key string) (io.ReadCloser, error) {
@@ -86,6 +91,12 @@ func (i item) fields() object {
 	if i.session != "" {
 		o["session"] = i.session
 	}
+	if i.owner != "" {
+		o["owner"] = i.owner
+	}
+	if i.finalizers != "" {
+		o["finalizers"] = i.finalizerList()
+	}
 	if i.version != 0 {
 		o["version"] = i.version
 	}
@@ -94,11 +105,22 @@ func (i item) fields() object {
 
 func (d httpDoor) get(kind, name string) (item, error) {
 	a, err := d.call("GET resources/"+kind+"/"+name, nil, "")
-	return item{kind, name, string(a.Value), must(time.ParseDuration(cmp.Or(a.TTL, "0"))), a.Session, a.Version}, err
+	return item{
+		kind, name, string(a.Value), must(time.ParseDuration(cmp.Or(a.TTL, "0"))), a.Session, a.Version,
+		a.Meta.Owner, strings.Join(a.Meta.Finalizers, ","), a.Meta.DeletedAt != "",
+	}, err
 }
 
-func (d httpDoor) list(kind, prefix string) (names []string, _ error) {
-	a, err := d.call("GET resources/"+kind+"?prefix="+prefix, nil, "")
+func (d httpDoor) list(kind, prefix string) ([]string, error) {
+	return d.names(kind + "?prefix=" + prefix)
+}
+
+func (d httpDoor) where(selector string) ([]string, error) {
+	return d.names("widget?selector=" + selector)
+}
+
+func (d httpDoor) names(query string) (names []string, _ error) {
+	a, err := d.call("GET resources/"+query, nil, "")
 	for _, i := range a.Items {
 		names = append(names, i.Name)
 	}
@@ -162,3 +184,33 @@ func (d httpDoor) startSession(election string) (string, error) {
 }
 
 func (d httpDoor) endSession(id string) error { return errorOf(d.call("DELETE sessions/"+id, nil, "")) }
+
+func (d httpDoor) amend(i item) error {
+	patch := object{"owner": nil, "finalizers": nil}
+	maps.Copy(patch, i.fields())
+	return errorOf(d.call("PATCH resources"+i.path(), patch, ""))
+}
+
+func (d httpDoor) delete(i item) (bool, error) {
+	a, err := d.call("DELETE resources"+i.path(), nil, "")
+	return err == nil && a.Meta.DeletedAt == "", err
+}
+
+func (d httpDoor) transact(created, deleted []item) error {
+	var writes []object
+	for _, i := range created {
+		write := i.fields()
+		write["op"] = "put"
+		writes = append(writes, write)
+	}
+	for _, i := range deleted {
+		writes = append(writes, object{"op": "delete", "kind": i.kind, "name": i.name})
+	}
+	return errorOf(d.call("POST transactions", object{"writes": writes}, ""))
+}
+
+func (d httpDoor) setSchema(schema string, force bool) error {
+	var body object
+	d.c.ok(json.Unmarshal([]byte(schema), &body))
+	return errorOf(d.call(fmt.Sprint("PUT schemas/widget?force=", force), body, ""))
+}
