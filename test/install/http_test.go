@@ -118,7 +118,7 @@ func TestCurlGuide(t *testing.T) {
 	}
 }
 
-// TestCurlWithCertificate runs the guide's commands for a cluster.
+// TestCurlWithCertificate runs the guide's commands for a cluster, and its program for Node.js.
 func TestCurlWithCertificate(t *testing.T) {
 	needCurl(t)
 	c, dir, addr := testcluster.Empty(t), t.TempDir(), testcluster.ReservePort(t)
@@ -133,6 +133,22 @@ func TestCurlWithCertificate(t *testing.T) {
 	if out := shell(t, dir, parts[1]+addr+parts[2]); !strings.Contains(out, `"items":[]`) {
 		t.Errorf("curl prints %s", out)
 	}
+
+	t.Run("node", func(t *testing.T) {
+		node := prereq.Program(t, "node-http", "run the tests with make, on a machine that has npm or micromamba")
+		page := shell(t, checkout(t), "cat docs/"+httpGuide)
+		program := regexp.MustCompile("(?s)```js\n([^`]*node:https.*?https://)[^/]+(/.*?)```").FindStringSubmatch(page)
+		if program == nil {
+			t.Fatal("the guide has no program that uses node:https")
+		}
+
+		if err := os.WriteFile(filepath.Join(dir, "list.js"), []byte(program[1]+addr+program[2]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if out := shell(t, dir, "'"+node+"' list.js"); !strings.Contains(out, `"items":[]`) {
+			t.Errorf("the program prints %s", out)
+		}
+	})
 }
 
 // TestGeneratedClient generates a client from the description that a manager serves, compiles a program against it, and runs that.

@@ -93,7 +93,8 @@ func nodeGuide(t *testing.T) (program string, output []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := regexp.MustCompile("(?s)```js\n(.*?)```.*\\$ node [^\n]*\n(.*?)\n```").FindStringSubmatch(string(page))
+	_, section, _ := strings.Cut(string(page), "\n## gRPC")
+	found := regexp.MustCompile("(?s)```js\n(.*?)```.*\\$ node [^\n]*\n(.*?)\n```").FindStringSubmatch(section)
 	if found == nil {
 		t.Fatal("the guide has no program with its output")
 	}
