@@ -50,6 +50,8 @@ func (s *Server) checkScope(tx *store.Tx, who *rights.Rights, operation *holdfas
 		return who.CheckUpdate(restored)
 	case stored == nil || who.Hides(stored):
 		return errcode.NotFound.New().On(k.Noun(), id)
+	case rules.KeepsNewerSchema(tx, stored, operation.GetUpdate().GetObject().Value()): // it changes nothing
+		return nil
 	}
 	if err := who.CheckUpdate(stored); err != nil {
 		return err
