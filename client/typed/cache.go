@@ -3,7 +3,9 @@ package typed
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -26,9 +28,10 @@ type Cache[T any] struct {
 	asks    chan struct{} // makes the watch ask for progress
 
 	mu        sync.RWMutex
-	items     map[string]cached          // by name, in lower case
-	byKey     map[string]map[string]bool // the names with each index key
-	misfits   map[string]bool            // names of the items that no index could decode
+	items     map[string]cached // by name, in lower case
+	byKey     nameIndex         // by the keys that the indexes have returned
+	byOwner   nameIndex         // by the owner's KIND/NAME, in lower case
+	misfits   map[string]bool   // names of the items that no index could decode
 	listeners map[*listener]bool
 	revision  uint64
 	advanced  chan struct{} // closed and replaced when revision rises
@@ -38,10 +41,35 @@ type Cache[T any] struct {
 type cached struct {
 	resource *api.Resource
 	keys     []string
+	err      error // why the indexes could not read it, or nil
+}
+
+// nameIndex has the names of the items with each key.
+type nameIndex map[string]map[string]bool
+
+func (x nameIndex) add(name string, keys ...string) {
+	for _, key := range keys {
+		if x[key] == nil {
+			x[key] = map[string]bool{}
+		}
+		x[key][name] = true
+	}
+}
+
+func (x nameIndex) remove(name string, keys ...string) {
+	for _, key := range keys {
+		delete(x[key], name)
+		if len(x[key]) == 0 {
+			delete(x, key)
+		}
+	}
 }
 
 // change is a resource as it was and as it is. One of them may be nil.
-type change struct{ before, after *api.Resource }
+type change struct {
+	before, after *api.Resource
+	isInitial     bool // the resource has not changed, but existed when the listener was added
+}
 
 // isOfStatus reports whether nothing but the status has changed. The generation alone does not show that: it repeats after a restore.
 func (c change) isOfStatus() bool {
@@ -59,7 +87,7 @@ type listener struct{ changed func(change) }
 // Cache reads the whole table, and returns a cache that follows it until ctx ends. It keeps trying while no manager can be reached.
 //
 // Each index returns keys under which Find finds a value. All indexes share their keys, so give those of different indexes a prefix each,
-// such as "owner=".
+// such as "color=". If an index panics, that is logged, and the cache treats the item as one whose JSON does not fit T.
 func (t *Table[T]) Cache(ctx context.Context, indexes ...func(T) []string) (*Cache[T], error) {
 	c, filled := newCache(t, indexes), make(chan struct{})
 	go func() {
@@ -86,7 +114,7 @@ func newCache[T any](t *Table[T], indexes []func(T) []string) *Cache[T] {
 	return &Cache[T]{
 		table: t, indexes: indexes, stopped: make(chan struct{}),
 		seen: t.c.Revision, asks: make(chan struct{}, 1), advanced: make(chan struct{}), misfits: map[string]bool{},
-		items: map[string]cached{}, byKey: map[string]map[string]bool{}, listeners: map[*listener]bool{},
+		items: map[string]cached{}, byKey: nameIndex{}, byOwner: nameIndex{}, listeners: map[*listener]bool{},
 	}
 }
 
@@ -150,44 +178,52 @@ func (c *Cache[T]) set(name string, r *api.Resource) {
 	if old.resource.Equal(r) { // a new list has mostly what the cache has
 		return
 	}
-	for _, key := range old.keys {
-		delete(c.byKey[key], name)
-		if len(c.byKey[key]) == 0 {
-			delete(c.byKey, key)
-		}
-	}
+
+	c.byKey.remove(name, old.keys...)
+	c.byOwner.remove(name, strings.ToLower(old.resource.GetOwner()))
 	delete(c.items, name)
 	delete(c.misfits, name)
+
 	if r != nil {
-		keys, fits := c.keysOf(r)
-		c.items[name] = cached{r, keys}
-		if !fits {
+		keys, err := c.keysOf(r)
+		c.items[name] = cached{r, keys, err}
+		c.byKey.add(name, keys...)
+		if err != nil {
 			c.misfits[name] = true
 		}
-	}
-	for _, key := range c.items[name].keys {
-		if c.byKey[key] == nil {
-			c.byKey[key] = map[string]bool{}
+		if r.Owner != "" {
+			c.byOwner.add(name, strings.ToLower(r.Owner))
 		}
-		c.byKey[key][name] = true
 	}
+
 	for l := range c.listeners {
-		l.changed(change{old.resource, r})
+		l.changed(change{before: old.resource, after: r})
 	}
 }
 
-func (c *Cache[T]) keysOf(r *api.Resource) (keys []string, fits bool) {
+// keysOf returns the index keys of a resource. The reads report its error.
+func (c *Cache[T]) keysOf(r *api.Resource) (keys []string, err error) {
 	if len(c.indexes) == 0 {
-		return nil, true
+		return nil, nil
 	}
-	item, err := c.table.decode(r)
-	if err != nil { // the reads report it
-		return nil, false
+
+	err = contain(func() error {
+		item, err := c.table.decode(r)
+		if err != nil {
+			return err
+		}
+		for _, index := range c.indexes {
+			keys = append(keys, index(item.Value)...)
+		}
+		return nil
+	})
+
+	if p, isPanic := errors.AsType[*panicError](err); isPanic {
+		name := r.Annotations.Name
+		slog.Error("recovered from a panic in an index", "kind", c.table.kind, "name", name, "panic", p.value, "stack", p.stack)
+		return nil, errkind.Field("value", "cannot be indexed: %v", p).On(c.table.kind, name)
 	}
-	for _, index := range c.indexes {
-		keys = append(keys, index(item.Value)...)
-	}
-	return keys, true
+	return keys, err
 }
 
 // listen calls changed for each resource in the cache, and then for each change until stop is called.
@@ -195,7 +231,7 @@ func (c *Cache[T]) listen(changed func(change)) (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(c.items)) {
-		changed(change{after: c.items[name].resource})
+		changed(change{after: c.items[name].resource, isInitial: true})
 	}
 	l := &listener{changed}
 	c.listeners[l] = true
@@ -211,13 +247,45 @@ func (c *Cache[T]) Get(name string) (Item[T], error) {
 	if err := c.Err(); err != nil {
 		return Item[T]{}, err
 	}
-	c.mu.RLock()
-	r := c.items[strings.ToLower(name)].resource
-	c.mu.RUnlock()
-	if r == nil {
+	one := c.lookUp(name)
+	if one.resource == nil {
 		return Item[T]{}, c.table.notFound(name)
 	}
-	return c.table.decode(r)
+	return c.decode(one)
+}
+
+// lookUp returns the entry with a name. Its resource is nil if there is none.
+func (c *Cache[T]) lookUp(name string) cached {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.items[strings.ToLower(name)]
+}
+
+// decode returns an entry as an item. If that fails, the item has all fields but its value.
+func (c *Cache[T]) decode(one cached) (Item[T], error) {
+	if one.err == nil {
+		return c.table.decode(one.resource)
+	}
+
+	bare := *one.resource
+	bare.Payload, bare.Status = nil, nil
+	item, _ := c.table.decode(&bare) // nothing is left that could fail
+	return item, one.err
+}
+
+// decodeAll returns the items that fit T, and the errors of the others.
+func (c *Cache[T]) decodeAll(all []cached) ([]Item[T], error) {
+	items := make([]Item[T], 0, len(all))
+	var errs []error
+	for _, one := range all {
+		item, err := c.decode(one)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		items = append(items, item)
+	}
+	return items, errors.Join(errs...)
 }
 
 // Items returns all items, in the order of their names. If the JSON of some items does not fit T, it returns the others, and the errors of
@@ -226,7 +294,7 @@ func (c *Cache[T]) Items() ([]Item[T], error) {
 	if err := c.Err(); err != nil {
 		return nil, err
 	}
-	return c.table.decodeAll(c.all())
+	return c.decodeAll(c.all())
 }
 
 // Find returns the items for which an index has returned a key, in the order of their names. It fails as Items does, since any item that
@@ -235,14 +303,31 @@ func (c *Cache[T]) Find(key string) ([]Item[T], error) {
 	if err := c.Err(); err != nil {
 		return nil, err
 	}
-	return c.table.decodeAll(c.withKey(key))
+	return c.decodeAll(c.withKey(key))
+}
+
+// OwnedBy returns the items whose owner is KIND/NAME, such as "tenant/acme", in the order of their names. It includes those that are being
+// deleted, and needs no index. It fails as Items does, but only for the items of this owner.
+func (c *Cache[T]) OwnedBy(owner string) ([]Item[T], error) {
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	kind, name, _ := strings.Cut(owner, "/")
+	if kind == "" || name == "" {
+		return nil, errkind.Field("owner", "is %q, must be KIND/NAME", owner)
+	}
+
+	c.mu.RLock()
+	owned := c.named(slices.Collect(maps.Keys(c.byOwner[strings.ToLower(owner)])))
+	c.mu.RUnlock()
+	return c.decodeAll(owned)
 }
 
 // List is Items without an error. It leaves out the items that do not fit T, and still answers when the cache has stopped.
 //
 // Deprecated: Use Items, which reports both.
 func (c *Cache[T]) List() []Item[T] {
-	items, _ := c.table.decodeAll(c.all())
+	items, _ := c.decodeAll(c.all())
 	return items
 }
 
@@ -250,29 +335,29 @@ func (c *Cache[T]) List() []Item[T] {
 //
 // Deprecated: Use Find, which reports both.
 func (c *Cache[T]) By(key string) []Item[T] {
-	items, _ := c.table.decodeAll(c.withKey(key))
+	items, _ := c.decodeAll(c.withKey(key))
 	return items
 }
 
-func (c *Cache[T]) all() []*api.Resource {
+func (c *Cache[T]) all() []cached {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.named(slices.Collect(maps.Keys(c.items)))
 }
 
-// withKey returns the resources that have an index key, and those whose keys are unknown.
-func (c *Cache[T]) withKey(key string) []*api.Resource {
+// withKey returns the entries that have an index key, and those whose keys are unknown.
+func (c *Cache[T]) withKey(key string) []cached {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.named(slices.AppendSeq(slices.Collect(maps.Keys(c.byKey[key])), maps.Keys(c.misfits)))
 }
 
-// named returns resources in the order of their names. The caller holds the lock.
-func (c *Cache[T]) named(names []string) []*api.Resource {
+// named returns entries in the order of their names. The caller holds the lock.
+func (c *Cache[T]) named(names []string) []cached {
 	slices.Sort(names)
-	all := make([]*api.Resource, len(names))
+	all := make([]cached, len(names))
 	for i, name := range names {
-		all[i] = c.items[name].resource
+		all[i] = c.items[name]
 	}
 	return all
 }

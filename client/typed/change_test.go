@@ -22,7 +22,7 @@ func TestChangeIsOfStatus(t *testing.T) {
 		after := before.Copy()
 		after.Meta.Version.Index++
 		c.edit(after)
-		if got := (change{before, after}).isOfStatus(); got != c.want {
+		if got := (change{before: before, after: after}).isOfStatus(); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

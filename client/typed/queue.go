@@ -2,7 +2,7 @@ package typed
 
 import "sync"
 
-// queue is a first-in, first-out queue that holds each value at most once. Adding never blocks.
+// queue is a first-in, first-out queue that holds each value at most once. Adding never blocks. Only one goroutine may take values.
 type queue[V comparable] struct {
 	filled chan struct{} // receives after values were added
 
@@ -22,10 +22,6 @@ func (q *queue[V]) add(v V) {
 		return
 	}
 	q.values, q.has[v] = append(q.values, v), true
-	q.signal()
-}
-
-func (q *queue[V]) signal() {
 	select {
 	case q.filled <- struct{}{}:
 	default:
@@ -42,8 +38,5 @@ func (q *queue[V]) take() (v V, ok bool) {
 	v, q.values[0] = q.values[0], v
 	q.values = q.values[1:]
 	delete(q.has, v)
-	if len(q.values) > 0 { // one signal wakes only one of several takers
-		q.signal()
-	}
 	return v, true
 }

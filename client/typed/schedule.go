@@ -1,14 +1,11 @@
 package typed
 
 import (
-	"cmp"
-	"context"
+	"container/heap"
+	fifo "container/list"
 	"errors"
 	"strings"
-	"sync"
 	"time"
-
-	"github.com/cenkalti/backoff/v5"
 )
 
 // The pause before a name is reconciled again after a failure doubles between these bounds.
@@ -17,88 +14,267 @@ const (
 	maxBackoff = time.Minute
 )
 
-// schedule hands names to the workers of Reconcile. No two workers have the same name at once, in whatever case it is spelled.
+// trigger is a reason to reconcile a name. A greater one includes the effect of a lesser one.
+type trigger int
+
+const (
+	noTrigger      trigger = iota
+	initialTrigger         // an item existed when the loop began
+	sourceTrigger          // something that the item depends on has changed
+	specTrigger            // the item itself is new, gone or in a new generation; only this cuts a backoff short
+)
+
+// lane is one of the queues of a schedule. The lanes take turns, so that none of them starves.
+type lane int
+
+const (
+	changeLane lane = iota
+	initialLane
+	retryLane
+	laneCount
+)
+
+// phase is the state of a name in a schedule.
+type phase int
+
+const (
+	phaseQueued  phase = iota // it waits in a lane for a worker
+	phaseRunning              // its call occupies a worker
+	phaseOverdue              // its call has outlasted the timeout, and no longer occupies a worker
+	phaseDelayed              // it waits for the end of a backoff, or of the delay of Again
+)
+
+// policy configures a schedule.
+type policy struct {
+	workers int
+	timeout time.Duration // of a call; 0 or less means none
+	// inOrder selects the rules of Cache.Reconcile: there is only one lane, and every trigger cuts a backoff short.
+	inOrder bool
+}
+
+// schedule decides which name is reconciled when. It is a state machine without goroutines, locks or a clock.
+//
+//	from              event                       to
+//	unknown           add                         queued
+//	queued            start                       running
+//	running           advance, at the timeout     overdue
+//	running, overdue  finish, with success        unknown
+//	running, overdue  finish, otherwise           delayed
+//	delayed           advance, at its time        queued
+//	delayed           add                         queued; after a failure, only for a specTrigger
+//
+// A trigger that arrives during a call takes effect after finish. So a name never has two calls at once, in whatever case it is spelled.
 type schedule struct {
-	names *queue[string]
+	policy
 
-	mu       sync.Mutex
-	active   map[string]bool   // by name in lower case, like the other maps
-	deferred map[string]string // names that came up while they were active
-	retries  map[string]retry
+	slots   map[string]*slot // by name in lower case
+	lanes   [laneCount]fifo.List
+	turn    lane // the lane that start tries first
+	alarms  alarms
+	calls   map[*slot]time.Time // the running and overdue calls, with their start times
+	busy    int                 // the number of occupied workers
+	failing int                 // the number of slots whose last call has failed
 }
 
-type retry struct {
-	timer   *time.Timer
-	backoff *backoff.ExponentialBackOff // nil if the last call has not failed
+// slot is what a schedule knows about a name.
+type slot struct {
+	name     string // as it was last spelled
+	phase    phase
+	failures int     // the number of calls that have failed in a row
+	pending  trigger // the greatest trigger since its call began
+
+	lane  lane          // while it is queued
+	place *fifo.Element // in that lane
+
+	due   time.Time // the timeout of its call, or the end of its delay; zero if it is not in the alarms
+	index int       // in the alarms
 }
 
-func newSchedule() *schedule {
-	return &schedule{names: newQueue[string](), active: map[string]bool{}, deferred: map[string]string{}, retries: map[string]retry{}}
+func newSchedule(p policy) *schedule {
+	return &schedule{policy: p, slots: map[string]*slot{}, calls: map[*slot]time.Time{}}
 }
 
-// next waits for a name, which the caller must pass to done. ok is false if ctx has ended.
-func (s *schedule) next(ctx context.Context) (name string, ok bool) {
-	for ctx.Err() == nil {
-		name, ok = s.names.take()
-		if !ok {
-			select {
-			case <-s.names.filled:
-			case <-ctx.Done():
-			}
-		} else if s.begin(name) {
-			return name, true
+// add asks for a call for a name. Requests that wait for the same call are merged.
+func (s *schedule) add(name string, why trigger) {
+	if s.inOrder {
+		why = specTrigger
+	}
+	to := changeLane
+	if why == initialTrigger {
+		to = initialLane
+	}
+
+	one, isKnown := s.slots[strings.ToLower(name)]
+	if !isKnown {
+		one = &slot{name: name}
+		s.slots[strings.ToLower(name)] = one
+		s.enqueue(one, to)
+		return
+	}
+
+	one.name = name
+	switch {
+	case one.phase == phaseRunning, one.phase == phaseOverdue:
+		one.pending = max(one.pending, why)
+	case one.failures > 0 && why != specTrigger: // the retry will see the change
+	case one.phase == phaseDelayed:
+		s.alarms.cancel(one)
+		s.enqueue(one, to)
+	case to == changeLane && one.lane != changeLane:
+		s.lanes[one.lane].Remove(one.place)
+		s.enqueue(one, to)
+	}
+}
+
+func (s *schedule) enqueue(one *slot, to lane) {
+	if s.inOrder {
+		to = changeLane
+	}
+	one.phase = phaseQueued
+	one.lane, one.place = to, s.lanes[to].PushBack(one)
+}
+
+// start returns the next name to call, which the caller must pass to finish. ok is false if no name is queued, or no worker is free.
+func (s *schedule) start(now time.Time) (name string, ok bool) {
+	if s.busy >= s.workers {
+		return "", false
+	}
+
+	for range laneCount {
+		from := &s.lanes[s.turn]
+		s.turn = (s.turn + 1) % laneCount
+		if from.Len() == 0 {
+			continue
 		}
+
+		one, _ := from.Remove(from.Front()).(*slot)
+		one.phase, one.pending = phaseRunning, noTrigger
+		s.calls[one] = now
+		s.busy++
+		if s.timeout > 0 {
+			s.alarms.set(one, now.Add(s.timeout))
+		}
+		return one.name, true
 	}
 	return "", false
 }
 
-func (s *schedule) begin(name string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k := strings.ToLower(name)
-	if s.active[k] {
-		s.deferred[k] = name
-		return false
+// finish records the result of a call. It returns the delay that the result asks for, and whether the result is a failure.
+func (s *schedule) finish(name string, result error, now time.Time) (delay time.Duration, failed bool) {
+	one := s.slots[strings.ToLower(name)]
+	if one.phase == phaseRunning {
+		s.busy--
 	}
-	s.active[k] = true
-	return true
-}
+	delete(s.calls, one)
+	s.alarms.cancel(one)
 
-// done releases a name, and replaces its retry according to the result of its call.
-func (s *schedule) done(name string, err error) (delay time.Duration, failed bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k := strings.ToLower(name)
-	if again, ok := s.deferred[k]; ok {
-		s.names.add(again)
-	}
-	last, known := s.retries[k]
-	if known {
-		last.timer.Stop()
-	}
-	delete(s.active, k)
-	delete(s.deferred, k)
-	delete(s.retries, k)
-	if err == nil {
-		return 0, false
-	}
-	var next retry
-	again, isAgain := errors.AsType[againError](err)
+	again, isAgain := errors.AsType[againError](result)
 	delay = time.Duration(again)
-	if !isAgain {
-		next.backoff = cmp.Or(last.backoff, &backoff.ExponentialBackOff{InitialInterval: minBackoff, MaxInterval: maxBackoff, Multiplier: 2})
-		delay = next.backoff.NextBackOff()
+	failed = result != nil && !isAgain
+	s.countFailure(one, failed)
+	if failed {
+		const enoughDoublings = 20 // far more would overflow
+		delay = min(minBackoff<<min(one.failures-1, enoughDoublings), maxBackoff)
 	}
-	next.timer = time.AfterFunc(delay, func() { s.names.add(name) })
-	s.retries[k] = next
-	return delay, !isAgain
+
+	if result == nil {
+		delete(s.slots, strings.ToLower(name))
+	} else {
+		one.phase = phaseDelayed
+		s.alarms.set(one, now.Add(delay))
+	}
+	if one.pending != noTrigger {
+		s.add(one.name, one.pending)
+	}
+	return delay, failed
 }
 
-// stop cancels the retries.
-func (s *schedule) stop() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, one := range s.retries {
-		one.timer.Stop()
+// countFailure extends or ends the series of failures of a name.
+func (s *schedule) countFailure(one *slot, failed bool) {
+	if one.failures > 0 {
+		s.failing--
 	}
+	if !failed {
+		one.failures = 0
+		return
+	}
+	one.failures++
+	s.failing++
+}
+
+// advance queues the names whose delay has ended, and frees the workers of the calls that have timed out. It returns the names of those.
+func (s *schedule) advance(now time.Time) (overdue []string) {
+	for len(s.alarms) > 0 && !s.alarms[0].due.After(now) {
+		one := s.alarms[0]
+		s.alarms.cancel(one)
+		if one.phase == phaseDelayed {
+			s.enqueue(one, retryLane)
+			continue
+		}
+
+		one.phase = phaseOverdue
+		s.busy--
+		overdue = append(overdue, one.name)
+	}
+	return overdue
+}
+
+// nextAlarm returns when advance must be called next, or the zero time if nothing waits for a time.
+func (s *schedule) nextAlarm() time.Time {
+	if len(s.alarms) == 0 {
+		return time.Time{}
+	}
+	return s.alarms[0].due
+}
+
+// gauges returns the fields of Stats that describe the present.
+func (s *schedule) gauges(now time.Time) Stats {
+	stats := Stats{Running: len(s.calls), Failing: s.failing}
+	for i := range s.lanes {
+		stats.Queued += s.lanes[i].Len()
+	}
+	for _, began := range s.calls {
+		stats.OldestCall = max(stats.OldestCall, now.Sub(began))
+	}
+	return stats
+}
+
+// alarms is a heap of the slots that wait for a time, with the earliest one first.
+type alarms []*slot
+
+func (a *alarms) set(one *slot, due time.Time) {
+	one.due = due
+	heap.Push(a, one)
+}
+
+// cancel removes the alarm of a slot, if it has one.
+func (a *alarms) cancel(one *slot) {
+	if !one.due.IsZero() {
+		heap.Remove(a, one.index)
+		one.due = time.Time{}
+	}
+}
+
+func (a *alarms) Len() int { return len(*a) }
+
+func (a *alarms) Less(i, j int) bool { return (*a)[i].due.Before((*a)[j].due) }
+
+func (a *alarms) Swap(i, j int) {
+	all := *a
+	all[i], all[j] = all[j], all[i]
+	all[i].index, all[j].index = i, j
+}
+
+func (a *alarms) Push(value any) {
+	one, _ := value.(*slot)
+	one.index = len(*a)
+	*a = append(*a, one)
+}
+
+func (a *alarms) Pop() any {
+	last := len(*a) - 1
+	one := (*a)[last]
+	(*a)[last] = nil
+	*a = (*a)[:last]
+	return one
 }
