@@ -22,6 +22,8 @@ type fence struct {
 	created uint64 // revision
 	// version is the revision that the item of a leadership must keep. It is 0 for a session, whose item may change.
 	version uint64
+	// leadership is the session that a refusal ends. It is nil for a plain session, whose context ends at its next renewal.
+	leadership *Session
 }
 
 func (f fence) Error() string {
@@ -42,6 +44,16 @@ func (e lostError) Error() string { return string(e) }
 const ErrLost lostError = "the session or leadership is lost"
 
 func (f fence) refusal() error { return &errkind.Error{Kind: errkind.Refused, Msg: f.Error(), Err: f} }
+
+// breach returns the refusal of a fence that no longer holds. It ends the context of a leadership at once: the next renewal may be seconds
+// away, and until then the former leader would continue to act on other systems.
+func (f fence) breach() error {
+	err := f.refusal()
+	if f.leadership != nil {
+		f.leadership.end(err)
+	}
+	return err
+}
 
 // admits reports whether the fence holds while its item exists with a version.
 func (f fence) admits(version uint64) bool { return f.version == 0 || f.version == version }
@@ -95,7 +107,7 @@ func (all fences) explain(err error) error {
 	}
 	for i, f := range all {
 		if e.Field == fmt.Sprintf("preconditions[%d]", i) {
-			return f.refusal()
+			return f.breach()
 		}
 	}
 	return err
@@ -116,7 +128,7 @@ func (all fences) confirm(ctx context.Context, c *client.Client) error {
 		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: resources, ID: f.id})
 		switch {
 		case errkind.Is(err, errkind.NotFound), f.isInherited(c), err == nil && !f.admits(found.Object.GetResource().Meta.Version.Index):
-			return f.refusal()
+			return f.breach()
 		case err != nil:
 			return err
 		}

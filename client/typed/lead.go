@@ -14,14 +14,16 @@ import (
 )
 
 // Lead takes part in the election with a name, and runs fn while this process is the leader. It returns fn's result, or an error when ctx
-// ends. Then it resigns, so that the next leader does not have to wait. While no manager can be reached, it keeps trying.
+// ends. Then it resigns, so that the next leader does not have to wait. While no manager can be reached, it keeps trying, and logs that
+// with slog's default logger.
 //
 // Leadership is a Session whose item is in the table "leader". If this process stops or loses the cluster, another one takes over after
 // ttl. If this process loses leadership, fn's context ends. Lead then waits for fn, ignores its result, and takes part in the election
 // again.
 //
 // fn cannot notice the loss at once, for example while its process is suspended. So its writes through tables are fenced: once the
-// leadership has ended, the cluster refuses them with errkind.Refused. To fence effects outside of the cluster, use Term.
+// leadership has ended, the cluster refuses them with errkind.Refused, and the first refusal ends fn's context. To fence
+// effects outside of the cluster, use Term.
 //
 // If the leadership could not be given up at the end, the error is or contains errkind.UnknownOutcome, and the next leader waits for ttl.
 func Lead(ctx context.Context, c *client.Client, name string, ttl time.Duration, fn func(context.Context) error) error {
@@ -41,12 +43,24 @@ func lead(ctx context.Context, c *client.Client, item Item[published], fn func(c
 	if err := checkSession(ctx, item.TTL); err != nil {
 		return err
 	}
+
+	contact := &contactLog{election: item.Name}
+	defer contact.close()
+
 	for hasBegun := false; ; {
-		leaders, err := openPatiently[published](ctx, c, scope.LeaderKind) // each time, because a restored cluster may lack the table
+		// The table is opened each time, because a restored cluster may lack it.
+		var leaders *Table[published]
+		contact.await(nil)
+		err := keepTrying(ctx, func() (err error) {
+			leaders, err = Open[published](ctx, c, scope.LeaderKind)
+			contact.await(err)
+			return err
+		})
+
 		finished := false
 		if err == nil {
 			hasBegun = true
-			finished, err = campaign(ctx, leaders, item, fn)
+			finished, err = campaign(ctx, leaders, item, contact, fn)
 		}
 		switch mayPass := isTemporary(err) || hasBegun && c.AwaitsCertificate(err); {
 		case finished, ctx.Err() != nil && errkind.Is(err, errkind.UnknownOutcome):
@@ -74,18 +88,20 @@ func Term(ctx context.Context) uint64 {
 
 // campaign waits for the name to be free, claims it, and runs fn. finished is true if fn has returned while it was the leader.
 func campaign(
-	ctx context.Context, leaders *Table[published], item Item[published], fn func(context.Context) error,
+	ctx context.Context, leaders *Table[published], item Item[published], contact *contactLog, fn func(context.Context) error,
 ) (finished bool, err error) {
 	claim, err := leaders.encode(item)
 	if err != nil {
 		return false, err
 	}
-	switch err := leaders.awaitVacancy(ctx, item.Name); {
+	switch err := leaders.awaitVacancy(ctx, item.Name, contact); {
 	case errkind.Is(err, errkind.OutOfRange): // the cluster may have been restored, so the table is opened again
 		return false, nil
 	case err != nil:
 		return false, err
 	}
+
+	contact.await(nil)
 	s, err := startSession(ctx, &lease{c: leaders.c, item: claim, ttl: kinds.TTL(claim), isLeadership: true})
 	if errkind.Is(err, errkind.Exists) {
 		return false, nil
@@ -93,6 +109,8 @@ func campaign(
 	if err != nil {
 		return false, err
 	}
+	contact.confirm()
+
 	defer func() {
 		if errResign := s.Close(); errResign != nil {
 			err = errors.Join(err, errMayBeHeld("the leadership", errResign))
@@ -106,8 +124,11 @@ func campaign(
 }
 
 // awaitVacancy returns when no item has a name.
-func (t *Table[T]) awaitVacancy(ctx context.Context, name string) error {
-	opts := client.WatchOptions{Kinds: []holdfast.Kind{resources}, Selector: t.Named(name).part.selector(""), Initial: true}
+func (t *Table[T]) awaitVacancy(ctx context.Context, name string, contact *contactLog) error {
+	opts := client.WatchOptions{
+		Kinds: []holdfast.Kind{resources}, Selector: t.Named(name).part.selector(""), Initial: true,
+		OnBreak: contact.await, OnConnect: func(string) { contact.confirm() },
+	}
 	for b, err := range batches(watchPatiently(latest(ctx), t.c, opts)) {
 		if err != nil || b.last() == nil {
 			return err

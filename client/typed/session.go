@@ -118,6 +118,9 @@ func startSession(ctx context.Context, l *lease) (*Session, error) {
 // winding down, and no other process must take over yet.
 func (l *lease) start(ctx context.Context) *Session {
 	s := &Session{fence: l.fence, revision: l.fence.created}
+	if l.isLeadership {
+		s.fence.leadership = s
+	}
 	s.ctx, s.end = context.WithCancelCause(withFences(ctx, s.fence))
 	renewing := make(chan struct{})
 	go func() {
