@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A controller that uses only HTTP and Python's standard library.
 
-It takes part in the election "painter", as the Go program in ../painter does. While it leads, it copies the
+It takes part in the election "painter", as a Go program does with typed.Lead. While it leads, it copies the
 color of each widget into the widget's status.
 
     ctl cluster client-cert --write-kind widget --write-kind leader/painter --docker-dir certs painter

@@ -101,34 +101,37 @@ func TestClientProgram(t *testing.T) {
 	}
 }
 
-// TestExample builds the program in examples/painter in a module of its own. It runs the program with its own managers, and then through a
-// follower of another cluster, with the scoped certificate of docs/program/store.md.
+// TestExample builds the program in examples/tenants in a module of its own. It runs the program with its own managers, and then through a
+// follower of another cluster, with the scoped certificate of docs/program/controllers.md.
 func TestExample(t *testing.T) {
 	prereq.Long(t)
 	root, dir := checkout(t), t.TempDir()
-	got := shell(t, dir, `cp '`+root+`'/{examples/painter/main.go,go.sum} .
-		{ go mod init example.com/painter; go mod edit -require holdfast@v0.0.0 -replace holdfast='`+root+`'; go build -mod=mod; } 2>log ||
+	got := shell(t, dir, `cp '`+root+`'/{examples/tenants/*.go,go.sum} .
+		{ go mod init example.com/tenants; go mod edit -require holdfast@v0.0.0 -replace holdfast='`+root+`'; go build -mod=mod; } 2>log ||
 			{ cat log; exit 1; }
-		./painter`)
-	const want = `door is red
+		./tenants 2>log || { cat log; exit 1; }`)
+	const want = `cloud: created account acme
+cloud: created server acme/shop
+cloud: created snapshot acme/shop/first
+acme is ready with [shop]
 stopping the leading manager
-door is blue
-generation 1: created, color "red", painted "" (new)
-generation 1: updated, color "red", painted "red" (painted)
-generation 2: updated, color "blue", painted "red" (sold)
-generation 2: updated, color "blue", painted "blue" (painted)
+deleting acme
+cloud: destroyed snapshot acme/shop/first
+cloud: destroyed server acme/shop
+cloud: destroyed account acme
+acme is gone
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 
 	c := testcluster.New(t, 3)
-	issueAsIn(t, "program/store.md", c, dir)
-	got = shell(t, dir, "./painter -cert painter.pem "+c.Followers()[0].Remote)
+	issueAsIn(t, "program/controllers.md", c, dir)
+	got = shell(t, dir, "./tenants -cert tenants.pem "+c.Followers()[0].Remote+" 2>log || { cat log; exit 1; }")
 	if want := strings.Replace(want, "stopping the leading manager\n", "", 1); got != want {
 		t.Errorf("with a scope, got\n%s\nwant\n%s", got, want)
 	}
-	if r := c.Ctl("resource", "history", "widget/door"); !strings.Contains(r.Out, "painter") {
+	if r := c.Ctl("resource", "history", "tenant/acme"); !strings.Contains(r.Out, "tenants") {
 		t.Errorf("the history does not name the certificate: %+v", r)
 	}
 }
