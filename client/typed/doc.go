@@ -39,7 +39,20 @@
 //
 // # Controllers
 //
-// A Cache holds a table in memory and indexes it. Cache.Reconcile calls a function for each item that changes, and again after a failure.
+// A Cache holds a table in memory and indexes it. Cache.Controller returns a controller for its items, and Run runs controllers:
+//
+//	controller := cache.Controller(typed.Handler[Widget]{Reconcile: build, Finalizer: "workshop", Cleanup: dismantle})
+//	err = typed.Lead(ctx, c, "workshop", 15*time.Second, func(ctx context.Context) error { return typed.Run(ctx, controller) })
+//
+// Reconcile runs when an item is new or has changed. Cleanup runs when it is being deleted, after its children are gone and before it is
+// removed. No item has two calls at once. An error, a panic, a call that hangs or a value that does not fit the type harms only its item.
+//
+// An item with an Owner is deleted with that owner. Cache.OwnedBy finds the children of an item, and Cache.Owners reconciles the owner when
+// a child changes. Table.Wait and Table.WaitGone wait for a controller's results. examples/tenants is a complete control plane.
+//
+// Cache.Reconcile is the same loop at a lower level. It passes only names, also those of removed items, and has no finalizer or timeout.
+//
+// # Errors and concurrency
 //
 // Errors are of type *errkind.Error, or come from the caller's own functions. All types are safe for concurrent use.
 package typed
