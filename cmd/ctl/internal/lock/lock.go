@@ -39,8 +39,9 @@ const (
 )
 
 type options struct {
-	env *command.Env
-	ttl time.Duration
+	env   *command.Env
+	ttl   time.Duration
+	lists bool
 }
 
 // New returns the command.
@@ -48,7 +49,7 @@ func New(env *command.Env) *cobra.Command {
 	o := &options{env: env}
 	cmd := &cobra.Command{
 		Use:   "lock [flags] NAME -- COMMAND [ARG…]",
-		Short: "Run a command while holding a lock",
+		Short: "Run a command while holding a lock, or list the locks",
 		Long: `Wait for a lock, run a command on this machine, and release the lock. ctl exits with the command's exit code.
 
 Callers get a lock in the order in which they have asked for it. --timeout limits only the wait. If ctl dies, the next
@@ -60,16 +61,34 @@ holder, pass them $CTL_LOCK_REVISION, which rises with each holder.
 
 ctl forwards SIGINT, SIGTERM, SIGHUP and SIGQUIT. On Linux, each signal goes to every process that the command has
 started, and ctl then waits for all of them. If ctl is killed or suspended, so are they. Background processes keep
-running without the lock only if the command exits by itself.`,
-		Example: "  ctl lock migrations -- ./migrate.sh\n  ctl --timeout 1m lock --ttl 30s backup -- restic backup /data",
-		Args:    checkArgs,
-		RunE:    env.RunLong(o.run),
+running without the lock only if the command exits by itself.
+
+"ctl lock --list [NAME]" shows the holder and the waiters of each lock, or of one lock, in the order in which they get it.`,
+		Example: "  ctl lock migrations -- ./migrate.sh\n  ctl --timeout 1m lock --ttl 30s backup -- restic backup /data\n  ctl lock --list",
+		Args:    o.checkArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.lists {
+				return env.Run(o.list)(cmd, args)
+			}
+			return env.RunLong(o.run)(command.WithoutOutput(cmd, ""), args)
+		},
 	}
+	// A subcommand would take its name away from the locks.
+	cmd.Flags().BoolVar(&o.lists, "list", false, "list the holders and the waiters of all locks, or of the lock NAME")
 	duration.Var(cmd.Flags(), &o.ttl, "ttl", defaultTTL, "how long the lock outlasts a ctl that has died or lost the cluster")
 	return cmd
 }
 
-func checkArgs(cmd *cobra.Command, args []string) error {
+func (o *options) checkArgs(cmd *cobra.Command, args []string) error {
+	switch {
+	case o.lists && cmd.ArgsLenAtDash() >= 0:
+		return cli.Usagef("--list cannot be used with a command")
+	case o.lists:
+		return usage.MaxArgs(1)(cmd, args)
+	case len(args) == 1 && (args[0] == "ls" || args[0] == "list"):
+		return &cli.UsageError{Msg: fmt.Sprintf("the lock %q needs a command", args[0]), Hint: "to list the locks: ctl lock --list"}
+	}
+
 	if err := usage.MinArgs(2)(cmd, args); err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func New(env *command.Env) *cobra.Command {
 		stack.New(env),
 		watch.New(env),
 		diff.New(env),
-		command.WithoutOutput(lock.New(env), ""),
+		lock.New(env),
 		command.WithoutOutput(ui.New(env), ""),
 		version.New(env),
 		command.WithoutOutput(complete.New(env), ""),
