@@ -13,6 +13,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -30,6 +32,7 @@ func New(env *command.Env) *cobra.Command {
 		Short: "Print changes as they happen",
 		Long: `Print changes as they happen, for all objects or only for the given kinds:
 ` + strings.Join(command.Nouns(), ", ") + `.
+A kind of resource, such as widget, stands for the resources of that kind.
 
 A terminal gets one sentence for each change that matters to people. With -o wide, and in a pipe, each change has a row
 with its revision.
@@ -38,6 +41,7 @@ The watch runs until it is interrupted or until an explicit --timeout expires, a
 If the connected manager fails, the watch continues on another manager without missing a change.
 With -o json, it prints one change per line.`,
 		Example: `  ctl watch services tasks
+  ctl watch widget
   ctl watch --from 120 -l tier=front -o json`,
 	}
 	fs := cmd.Flags()
@@ -93,16 +97,40 @@ func (o *options) parse(ctx context.Context, c *client.Client, args []string) (c
 	if len(given) > 1 {
 		return opts, cli.Usagef("%s cannot be used together", strings.Join(given, " and "))
 	}
+
+	var err error
+	if opts.Selector.Where, err = o.selector.Text(); err != nil {
+		return opts, err
+	}
+	err = limitToKinds(ctx, c, &opts, args)
+	return opts, err
+}
+
+// limitToKinds limits a watch to the kinds of objects, or the kinds of resources, that the arguments name.
+func limitToKinds(ctx context.Context, c *client.Client, opts *client.WatchOptions, args []string) error {
+	var resourceKinds []string
 	for _, arg := range args {
-		k, err := command.KindNamed(arg)
-		if err != nil {
-			return opts, cli.Usagef("%v", err)
+		k, errUnknown := command.KindNamed(arg)
+		if errUnknown != nil {
+			err := command.CheckResourceKind(ctx, c, arg)
+			if errkind.Is(err, errkind.NotFound) || errkind.Is(err, errkind.Invalid) {
+				return &cli.UsageError{Msg: errUnknown.Error() + ", or a kind of resource", Hint: errkind.Hint(err)}
+			} else if err != nil {
+				return err
+			}
+			k, resourceKinds = kinds.Resource(), append(resourceKinds, arg)
 		}
 		if !slices.Contains(opts.Kinds, k.Number) {
 			opts.Kinds = append(opts.Kinds, k.Number)
 		}
 	}
-	var err error
-	opts.Selector.Where, err = o.selector.Text()
-	return opts, err
+
+	switch {
+	case len(resourceKinds) == 0:
+		return nil
+	case len(opts.Kinds) > 1:
+		return cli.Usagef("a kind of resource, such as %s, cannot be watched together with other objects", resourceKinds[0])
+	}
+	opts.Selector.Where = kinds.OfResourceKinds(resourceKinds, opts.Selector.Where)
+	return nil
 }

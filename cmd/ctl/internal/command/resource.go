@@ -2,6 +2,8 @@ package command
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -10,9 +12,13 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // FullName returns the name of an object for people: KIND/NAME for a resource.
@@ -27,6 +33,20 @@ func PrintedName(k *kinds.Kind, o kinds.Object) string {
 		return FullName(k, o)
 	}
 	return k.Name(o)
+}
+
+// CheckResourceKind fails with errkind.NotFound if no extension defines a kind of resource. A user who cannot find that out gets no error.
+func CheckResourceKind(ctx context.Context, c *client.Client, kind string) error {
+	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+	switch {
+	case errkind.Is(err, errkind.NotFound):
+		known, _ := names(ctx, c, kinds.Extension().Noun, "") // they are only for the hint
+		hint := cmp.Or(display.DidYouMean(kind, known), "to list the kinds: ctl resource kinds")
+		return errkind.New(errkind.NotFound, "there is no kind of resource %q", kind).WithHint("%s", hint)
+	case errkind.Is(err, errkind.NotAllowed), errkind.Is(err, errkind.OutOfRange):
+		return nil
+	}
+	return err
 }
 
 // resourceColumns returns the columns that lists of resources have after their kind.

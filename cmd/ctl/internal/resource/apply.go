@@ -14,25 +14,25 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
-	"holdfast/internal/host/textfile"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )
 
 type applyOptions struct {
-	files  []string
-	dryRun bool
+	files       []string
+	dryRun      bool
+	ifUnchanged bool
 }
 
 func newApply(env *command.Env) *cobra.Command {
 	o := &applyOptions{}
 	cmd := &cobra.Command{
-		Use:   "apply -f FILE [flags]",
+		Use:   "apply -f FILE|DIRECTORY [flags]",
 		Short: "Create or update resources from files, in one transaction",
 		Long: `Create or update resources from JSON or YAML files, in one transaction.
 
 A file contains one resource, a list of resources, or several documents. Each resource has a kind, a name
-and a value. It may also have labels, a time to live and a status:
+and a value. It may also have labels, a time to live, an owner, finalizers and a status:
 
   kind: widget
   name: a
@@ -40,15 +40,22 @@ and a value. It may also have labels, a time to live and a status:
   ttl: 90s
   value: {color: red}
 
-Applying a file replaces the resource's value, labels and time to live. The status is replaced only if the file
-contains one. If no extension defines the kind yet, the extension is created. The command also accepts the output
-of "ctl resource inspect".
+Applying a file replaces the resource's value, labels and time to live. The status, the owner (KIND/NAME) and the list
+of finalizers are replaced only if the file contains them. Owners are created before their children. If no extension
+defines the kind yet, the extension is created. A resource that is being deleted cannot be applied.
+
+The command also accepts the output of "ctl resource inspect". The owner and the finalizers in that count only for the
+resource with the same ID, so a copy does not get them. With --if-unchanged, the command fails if a resource has changed
+since it was inspected.
+
+A directory stands for its files that end in .json, .yaml or .yml, without hidden files and subdirectories.
 
 A file that is named .json must be JSON. Comments, trailing commas and a leading "---" are accepted with a warning.`,
 		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
 		Args:    usage.NoArgs,
 	}
-	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "JSON or YAML `FILE`, or - for standard input; may be repeated")
+	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "JSON or YAML `FILE`, a directory, or - for standard input; may be repeated")
+	cmd.Flags().BoolVar(&o.ifUnchanged, "if-unchanged", false, "fail unless each resource still has the meta.version that its file names")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the resources and print what would change, but change nothing")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		wanted, err := o.read(env) // before --timeout begins, since standard input may be slow
@@ -56,7 +63,7 @@ A file that is named .json must be JSON. Comments, trailing commas and a leading
 			return err
 		}
 		return env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
-			return runApply(ctx, env, c, wanted, o.dryRun)
+			return runApply(ctx, env, c, wanted, o)
 		})(cmd, args)
 	}
 	return cmd
@@ -67,14 +74,13 @@ func (o *applyOptions) read(env *command.Env) (all []declared, err error) {
 	if len(o.files) == 0 {
 		return nil, cli.Usagef("--file is required")
 	}
-	for _, name := range o.files {
-		var text string
-		if name == "-" {
-			name = "standard input"
-			text, err = textfile.ReadFrom(env.Streams.In)
-		} else {
-			text, err = textfile.Read(name)
-		}
+	files, err := expandDirectories(o.files)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the resources: %w", err)
+	}
+
+	for _, file := range files {
+		name, text, err := readFile(env, file)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the resources: %w", err)
 		}
@@ -82,25 +88,30 @@ func (o *applyOptions) read(env *command.Env) (all []declared, err error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, warning := range warnings {
-			env.Notef("warning: %s", warning)
-		}
+		warn(env, warnings)
 		all = append(all, found...)
+	}
+
+	for _, r := range all {
+		if o.ifUnchanged && r.version == 0 {
+			return nil, fmt.Errorf(`%s: --if-unchanged needs the meta.version of %s, which inspect prints`, r.Position, r.FullName())
+		}
 	}
 	return all, checkUnique(all)
 }
 
-func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []declared, dryRun bool) error {
+func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []declared, o *applyOptions) error {
 	p, err := command.Retry(func() (*plan, error) {
-		p, err := newPlan(ctx, c, wanted)
+		p, err := newPlan(ctx, c, wanted, o.ifUnchanged)
 		if err != nil {
 			return nil, err
 		}
-		return p, p.commit(ctx, c, dryRun)
+		return p, p.commit(ctx, c, o.dryRun)
 	})
 	if err != nil {
 		return err
 	}
+	warn(env, p.warnings)
 	if len(p.steps) == 0 {
 		env.Notef("nothing to change")
 	}
@@ -109,7 +120,7 @@ func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []
 		return err
 	}
 	return past.PrintObjectDiffs(env, diffs, func(all []past.ObjectDiff) any {
-		return applied{Revision: p.revision, DryRun: dryRun, Objects: all}
+		return applied{Revision: p.revision, DryRun: o.dryRun, Objects: all}
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/encoding/jsonvalue"
-	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/display"
 )
 
@@ -28,10 +28,17 @@ import (
 type declared struct {
 	*api.Resource
 	Position string // such as "widgets.yml:12"
+
+	hasOwner, hasFinalizers bool // the file has the field, even if that is empty
+
+	// isInspected is set for the output of inspect, which describes the resource with this ID and version. Either may be missing.
+	isInspected bool
+	id          string
+	version     uint64
 }
 
 // FullName returns KIND/NAME.
-func (r declared) FullName() string { return kinds.QualifiedName(r.Kind, r.Annotations.Name) }
+func (r *declared) FullName() string { return nameOf(r.Resource) }
 
 // document is what a file says about one resource, in the form that jsonvalue.Decode returns.
 type document struct {
@@ -60,35 +67,42 @@ func errTooDeep(line int) error {
 
 // parseManifest returns the resources in the text of a file. Warnings and errors begin with the file's name.
 func parseManifest(file, text string) (all []declared, warnings []string, err error) {
+	documents, warnings, err := parseDocuments(file, text)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(documents) == 0 {
+		return nil, nil, fmt.Errorf("%s: the file contains no resources", file)
+	}
+
+	all = make([]declared, len(documents))
+	for i, d := range documents {
+		all[i] = declared{Resource: &api.Resource{}, Position: fmt.Sprintf("%s:%d", file, d.line)}
+		if err := all[i].setFields(d.tree); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", all[i].Position, err)
+		}
+	}
+	return all, warnings, nil
+}
+
+// parseDocuments returns the documents in the text of a file, or the elements of its lists.
+func parseDocuments(file, text string) (documents []document, warnings []string, err error) {
 	if text, warnings, err = jsonvalue.CleanFile(file, text); err != nil {
 		return nil, nil, err
 	}
-	all, err = parseCleaned(file, jsonvalue.ForYAML(text))
-	return all, warnings, err
-}
+	text = jsonvalue.ForYAML(text)
 
-func parseCleaned(file, text string) ([]declared, error) {
 	read := readYAML
 	if isJSON(text) {
 		read = readJSON
 	}
-	documents, err := read(text)
+	documents, err = read(text)
 	if e, ok := errors.AsType[lineError](err); ok {
-		return nil, fmt.Errorf("%s:%d: %w", file, e.line, err)
+		return nil, nil, fmt.Errorf("%s:%d: %w", file, e.line, err)
 	} else if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+		return nil, nil, fmt.Errorf("%s: %w", file, err)
 	}
-	if len(documents) == 0 {
-		return nil, fmt.Errorf("%s: the file contains no resources", file)
-	}
-	all := make([]declared, len(documents))
-	for i, d := range documents {
-		all[i].Position = fmt.Sprintf("%s:%d", file, d.line)
-		if all[i].Resource, err = resourceOf(d.tree); err != nil {
-			return nil, fmt.Errorf("%s: %w", all[i].Position, err)
-		}
-	}
-	return all, nil
+	return documents, warnings, nil
 }
 
 // checkUnique fails if a resource is given twice.
@@ -104,31 +118,30 @@ func checkUnique(all []declared) error {
 	return nil
 }
 
-func resourceOf(tree any) (*api.Resource, error) {
+func (r *declared) setFields(tree any) error {
 	fields, ok := tree.(map[string]any)
 	if !ok {
-		return nil, errors.New("a resource must be an object with the fields kind, name and value")
+		return errors.New("a resource must be an object with the fields kind, name and value")
 	}
-	r := &api.Resource{}
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		if repeatsValue := key == "payload" && isUnmarkedPayload(fields); repeatsValue {
 			continue
 		}
-		if err := setField(r, key, fields[key]); err != nil {
-			return nil, fmt.Errorf("%s: %w", key, err)
+		if err := r.setField(key, fields[key]); err != nil {
+			return fmt.Errorf("%s: %w", key, err)
 		}
 	}
 	switch {
 	case fields["annotations"] != nil && (fields["name"] != nil || fields["labels"] != nil):
-		return nil, errors.New("annotations cannot be used together with name or labels")
+		return errors.New("annotations cannot be used together with name or labels")
 	case r.Kind == "":
-		return nil, errors.New("kind is missing")
+		return errors.New("kind is missing")
 	case r.Annotations.Name == "":
-		return nil, errors.New("name is missing")
+		return errors.New("name is missing")
 	case r.Payload == nil:
-		return nil, errors.New("value is missing; use {} for an empty value")
+		return errors.New("value is missing; use {} for an empty value")
 	}
-	return r, nil
+	return nil
 }
 
 // isUnmarkedPayload reports whether the fields are what inspect prints for JSON without a type URL: the value, and the same in base64.
@@ -138,7 +151,7 @@ func isUnmarkedPayload(fields map[string]any) bool {
 	return hasValue && len(payload) == 1 && payload["value"] != nil
 }
 
-func setField(r *api.Resource, key string, value any) (err error) {
+func (r *declared) setField(key string, value any) (err error) {
 	switch key {
 	case "kind":
 		r.Kind, err = textOf(value)
@@ -152,17 +165,31 @@ func setField(r *api.Resource, key string, value any) (err error) {
 		r.Payload = jsonvalue.Wrap(jsonvalue.Encode(value))
 	case "status":
 		r.Status = jsonvalue.Wrap(jsonvalue.Encode(value))
-	case "annotations": // this field and those of the next case are in the output of inspect
-		err = setAnnotations(r, value)
-	case "id", "meta", "sessionId":
+	case "owner":
+		r.Owner, err = textOf(value)
+		r.hasOwner = true
+	case "finalizers":
+		r.Finalizers, err = finalizersOf(value)
+		r.hasFinalizers = true
+	case "annotations": // this field and those of the next cases are in the output of inspect
+		err = r.setAnnotations(value)
+		r.isInspected = true
+	case "id":
+		r.id, _ = value.(string)
+		r.isInspected = true
+	case "meta":
+		r.version = versionIn(value)
+		r.isInspected = true
+	case "sessionId", "deletedAt":
+		r.isInspected = true
 	default:
-		known := []string{"kind", "name", "labels", "ttl", "value", "status"}
+		known := []string{"kind", "name", "labels", "ttl", "owner", "finalizers", "value", "status"}
 		return fmt.Errorf("unknown field; %s", cmp.Or(display.DidYouMean(key, known), "the valid fields are "+strings.Join(known, ", ")))
 	}
 	return err
 }
 
-func setAnnotations(r *api.Resource, value any) error {
+func (r *declared) setAnnotations(value any) error {
 	fields, ok := value.(map[string]any)
 	if !ok {
 		return errors.New("must be an object with a name and labels")
@@ -171,7 +198,7 @@ func setAnnotations(r *api.Resource, value any) error {
 		if key != "name" && key != "labels" {
 			return fmt.Errorf("%s: only name and labels can be applied", key)
 		}
-		if err := setField(r, key, fields[key]); err != nil {
+		if err := r.setField(key, fields[key]); err != nil {
 			return fmt.Errorf("%s: %w", key, err)
 		}
 	}
@@ -202,6 +229,34 @@ func labelsOf(value any) (map[string]string, error) {
 		}
 	}
 	return labels, nil
+}
+
+func finalizersOf(value any) (names []string, _ error) {
+	errNoList := errors.New("must be a list of names, such as [cloud]")
+	given, ok := value.([]any)
+	if !ok && value != nil {
+		return nil, errNoList
+	}
+
+	for _, element := range given {
+		name, err := textOf(element)
+		if err != nil {
+			return nil, errNoList
+		}
+		names = append(names, name)
+	}
+	return names, nil
+}
+
+// versionIn returns the version in the field meta, or 0. Only --if-unchanged needs it, so nothing in that field is an error.
+func versionIn(meta any) uint64 {
+	version, _ := memberOf(meta, "version")
+	index, _ := memberOf(version, "index")
+	number, err := strconv.ParseUint(fmt.Sprint(index), 10, 64)
+	if err != nil {
+		return 0
+	}
+	return number
 }
 
 func ttlOf(value any) (*types.Duration, error) {

@@ -2,15 +2,19 @@ package resource
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/display"
 )
 
 // plan is what it takes to make the cluster have the resources in some files.
@@ -18,6 +22,7 @@ type plan struct {
 	revision      uint64
 	preconditions []*holdfast.Precondition // what the plan has read
 	steps         []step
+	warnings      []string
 }
 
 // step creates or updates a resource, or creates an extension.
@@ -28,25 +33,48 @@ type step struct {
 }
 
 // newPlan compares the wanted resources with those in the cluster. Its reads need not show one revision, since the transaction checks them.
-func newPlan(ctx context.Context, c *client.Client, wanted []declared) (*plan, error) {
+func newPlan(ctx context.Context, c *client.Client, wanted []declared, ifUnchanged bool) (*plan, error) {
 	if err := c.CheckResourceFormat(ctx); err != nil {
 		return nil, err
 	}
 	ctx = client.ReadAtLeast(ctx, c.Revision())
 	p, hasExtension := &plan{}, map[string]bool{}
-	for _, w := range wanted {
+	for _, w := range ownersFirst(wanted) {
 		if kind := strings.ToLower(w.Kind); !hasExtension[kind] {
 			if err := p.addExtension(ctx, c, w); err != nil {
 				return nil, err
 			}
 			hasExtension[kind] = true
 		}
-		if err := p.addResource(ctx, c, w); err != nil {
+		if err := p.addResource(ctx, c, w, ifUnchanged); err != nil {
 			return nil, err
 		}
 	}
 	p.revision = c.Revision()
 	return p, nil
+}
+
+// ownersFirst moves each owner in front of its first child, and otherwise keeps the order. The managers refuse a cycle.
+func ownersFirst(wanted []declared) (sorted []declared) {
+	unplaced := map[string]declared{}
+	for _, w := range wanted {
+		unplaced[kinds.OwnerKey(w.Resource)] = w
+	}
+
+	var place func(key string)
+	place = func(key string) {
+		w, ok := unplaced[key]
+		if !ok {
+			return
+		}
+		delete(unplaced, key)
+		place(strings.ToLower(w.Owner))
+		sorted = append(sorted, w)
+	}
+	for _, w := range wanted {
+		place(kinds.OwnerKey(w.Resource))
+	}
+	return sorted
 }
 
 func (p *plan) addExtension(ctx context.Context, c *client.Client, w declared) error {
@@ -59,18 +87,53 @@ func (p *plan) addExtension(ctx context.Context, c *client.Client, w declared) e
 	return nil
 }
 
-func (p *plan) addResource(ctx context.Context, c *client.Client, w declared) error {
+func (p *plan) addResource(ctx context.Context, c *client.Client, w declared, ifUnchanged bool) error {
 	name := w.Annotations.Name
 	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: name})
 	if err != nil && !errkind.Is(err, errkind.NotFound) {
 		return err
 	}
 	stored := found.GetObject().GetResource()
+	if err := checkApplicable(stored, w, ifUnchanged); err != nil {
+		return err
+	}
+
+	if isCopy := w.isInspected && (stored == nil || stored.ID != w.id); isCopy {
+		p.warnOfCopy(stored, w)
+		w.hasOwner, w.hasFinalizers = false, false
+	}
+
 	p.require(&holdfast.Precondition{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: name}, stored.GetMeta().Version.Index)
-	if after := merged(stored, w.Resource); !after.Equal(stored) {
+	if after := merged(stored, w); !after.Equal(stored) {
 		p.steps = append(p.steps, step{source: w, before: stored, after: after})
 	}
 	return nil
+}
+
+func checkApplicable(stored *api.Resource, w declared, ifUnchanged bool) error {
+	switch {
+	case kinds.IsDeleting(stored): // success would promise that the resource stays
+		return errkind.New(errkind.Refused, "is being deleted%s", command.AndWaitsFor(stored)).On(w.Position+":", w.FullName()).
+			WithHint("apply it again after: ctl resource wait --for delete %s", display.ShellWord(w.FullName()))
+	case !ifUnchanged:
+		return nil
+	case stored == nil:
+		return errkind.New(errkind.Refused, "does not exist any more").On(w.Position+":", w.FullName())
+	case stored.Meta.Version.Index != w.version:
+		return errChangedMeanwhile(stored, fmt.Sprintf("after revision %d, which %s names", w.version, w.Position))
+	}
+	return nil
+}
+
+// warnOfCopy says that the output of inspect gives another resource neither an owner nor finalizers, if that makes a difference.
+// The copy would be deleted with a stranger, or wait for a cleanup that nobody does.
+func (p *plan) warnOfCopy(stored *api.Resource, w declared) {
+	ownerDiffers := w.hasOwner && !strings.EqualFold(w.Owner, stored.GetOwner())
+	finalizersDiffer := w.hasFinalizers && !slices.Equal(w.Finalizers, stored.GetFinalizers())
+	if ownerDiffers || finalizersDiffer {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s: the owner and the finalizers are left out, because %s is not the resource that was "+
+			"inspected; to set them, use a file without id, meta and annotations", w.Position, w.FullName()))
+	}
 }
 
 // require adds the precondition that an object has a version or, if that is 0, does not exist.
@@ -83,10 +146,11 @@ func (p *plan) require(object *holdfast.Precondition, version uint64) {
 }
 
 // merged returns what a stored resource becomes. JSON that means the same stays as it is, so that it makes no new version.
-func merged(stored, wanted *api.Resource) *api.Resource {
+func merged(stored *api.Resource, wanted declared) *api.Resource {
 	if stored == nil {
-		return wanted.Copy()
+		stored = &api.Resource{Kind: wanted.Kind, Annotations: api.Annotations{Name: wanted.Annotations.Name}}
 	}
+
 	r := *stored
 	r.Annotations.Labels, r.TTL = wanted.Annotations.Labels, wanted.TTL
 	if !jsonvalue.Same(stored.Payload, wanted.Payload) {
@@ -95,15 +159,28 @@ func merged(stored, wanted *api.Resource) *api.Resource {
 	if wanted.Status != nil && !jsonvalue.Same(stored.Status, wanted.Status) {
 		r.Status = wanted.Status
 	}
+
+	if wanted.hasOwner && !strings.EqualFold(stored.Owner, wanted.Owner) {
+		r.Owner = wanted.Owner
+	}
+	if wanted.hasFinalizers {
+		r.Finalizers = wanted.Finalizers
+	}
 	return &r
 }
 
 func (s step) operation() *holdfast.Operation {
+	if s.before != nil {
+		return updateOf(s.after)
+	}
 	o := &holdfast.Object{}
 	o.SetValue(s.after)
-	if s.before == nil {
-		return &holdfast.Operation{Op: &holdfast.Operation_Create{Create: o}}
-	}
+	return &holdfast.Operation{Op: &holdfast.Operation_Create{Create: o}}
+}
+
+func updateOf(after kinds.Object) *holdfast.Operation {
+	o := &holdfast.Object{}
+	o.SetValue(after)
 	return &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}}
 }
 

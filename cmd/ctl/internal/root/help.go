@@ -57,6 +57,11 @@ func layout() commandline.Layout {
 			{Title: "Deploy", Commands: []string{"config", "deploy", "promote", "rm", "rollback", "wait"}},
 			{Title: "Diagnose", Commands: []string{"describe", "diff", "get", "history", "logs", "ls", "ps", "services", "why"}},
 		},
+		"ctl resource": {
+			{Title: "Read", Commands: []string{"get", "inspect", "kinds", "ls", "wait"}},
+			{Title: "Change", Commands: []string{"apply", "edit", "patch", "release", "rm", "schema"}},
+			{Title: "Look back", Commands: []string{"diff", "history", "restore"}},
+		},
 		"ctl cluster": {
 			{Title: "Diagnose", Commands: []string{"diff", "history", "inspect", "status", "support"}},
 			{Title: "Maintain", Commands: []string{"compact", "hand-back", "snapshot", "update"}},

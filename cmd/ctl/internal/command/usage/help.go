@@ -81,8 +81,6 @@ func LsExamples(k *kinds.Kind) string {
 		filter = "-f role=worker -l disk=ssd"
 	case holdfast.Kind_KIND_RELEASE:
 		filter = "-l .stack=shop"
-	case holdfast.Kind_KIND_RESOURCE:
-		filter = "-l .kind=widget"
 	case holdfast.Kind_KIND_TASK:
 		filter = "--service web -f desired-state=running"
 	}

@@ -83,14 +83,14 @@ func (r request) argument(before []string) ([]string, cobra.ShellCompDirective) 
 		return nil, cobra.ShellCompDirectiveDefault
 	case what == "SOURCE" || what == "DESTINATION":
 		return r.copyPath(before)
-	case what == "KIND" && r.cmd.Parent().Name() == "schema":
-		words = r.names("extension")
+	case strings.HasPrefix(what, "KIND") && what != "KIND/NAME":
+		words = r.kinds()
+	case what == "FINALIZER":
+		words = r.finalizers(before[0])
 	case what == "LEVEL":
 		words = logLevels()
 	case what == "NAME|SERIAL":
 		words = r.certificates()
-	case what == "KIND":
-		words = command.Nouns()
 	case what == strings.ToLower(what):
 		words = strings.Split(what, "|")
 	case r.cmd.Name() == "create" || r.cmd.Name() == "client-cert": // the name is new

@@ -2,6 +2,7 @@ package complete
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -47,6 +48,27 @@ func (r request) variables(service string) []string {
 			words = append(words, name)
 		}
 		return words, nil
+	})
+}
+
+// kinds returns the kinds of resources, and the kinds of objects if the command takes those too.
+func (r request) kinds() []string {
+	switch {
+	case r.cmd.Name() == "watch":
+		return append(command.Nouns(), r.names("extension")...)
+	case r.cmd.Name() == "ls" && strings.Contains(r.typed, "/"):
+		return r.names("resource")
+	case r.cmd.Name() == "ls", r.cmd.Parent().Name() == "schema":
+		return r.names("extension")
+	}
+	return command.Nouns()
+}
+
+// finalizers returns the finalizers of a resource that users can release.
+func (r request) finalizers(resource string) []string {
+	return r.env.Complete(r.cmd, func(ctx context.Context, c *client.Client) ([]string, error) {
+		found, err := command.ResolveAs[*api.Resource](ctx, c, kinds.Resource(), resource)
+		return slices.DeleteFunc(found.GetFinalizers(), func(name string) bool { return name == kinds.ChildrenFinalizer }), err
 	})
 }
 
