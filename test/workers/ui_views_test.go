@@ -73,6 +73,22 @@ func TestPageShowsSettings(t *testing.T) {
 	says(t, p.Get("resources?text=part/x"), ok, "No resource matches")
 }
 
+func TestPageShowsOwnersAndDeletions(t *testing.T) {
+	t.Parallel()
+	const ok = http.StatusOK
+	f := &fleet{Cluster: testcluster.New(t, 1), t: t}
+	p := testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
+	f.change("resource", "apply", "-f", f.write("all.yml", `[{kind: tenant, name: acme, value: 1}, {kind: widget, name: a, value: 1},
+		{kind: database, name: shop, owner: tenant/acme, finalizers: [cloud], value: 1}]`))
+	all := says(t, p.Get("resources"), ok, "owned by tenant/acme")
+	lacks(t, all, "being deleted")
+	lacks(t, says(t, p.Follow(all, "tenant/acme"), ok, "tenant/acme"), "database/shop")
+
+	f.change("resource", "rm", "tenant/acme")
+	all = p.Await("resources", "is being deleted, and waits for its children", "is being deleted, and waits for the finalizer cloud")
+	lacks(t, says(t, p.Follow(all, "its children"), ok, "Resources owned by tenant/acme", "database/shop"), "widget/a")
+}
+
 func TestPageShowsDrift(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 1, 1)

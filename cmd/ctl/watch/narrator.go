@@ -107,6 +107,9 @@ func (n *narrator) describe(ctx context.Context, ev client.Event) (subject, news
 // arrival describes an object that was there before the watch, or was created or removed.
 func (n *narrator) arrival(ev client.Event, k *kinds.Kind, o kinds.Object) string {
 	news := command.ActionOf(ev)
+	if r, ok := o.(*api.Resource); ok && ev.Action != holdfast.Action_ACTION_REMOVE && kinds.IsDeleting(r) {
+		return "is being deleted" + command.AndWaitsFor(r) // with the selector .deleting, the start of a deletion arrives as a creation
+	}
 	if r, ok := o.(*api.Resource); ok && ev.Action != holdfast.Action_ACTION_REMOVE && r.Payload != nil {
 		return news + by(ev) + ": " + cli.Cut(command.ValueText(r.Payload), maxChangedWidth)
 	}
@@ -118,6 +121,9 @@ func (n *narrator) arrival(ev client.Event, k *kinds.Kind, o kinds.Object) strin
 
 func (n *narrator) update(ctx context.Context, ev client.Event, k *kinds.Kind, before, now kinds.Object) string {
 	if r, ok := now.(*api.Resource); ok {
+		if news := deletionNews(ev, ev.Previous.GetResource(), r); news != "" {
+			return news
+		}
 		changes, _ := changedValue(&n.differ, r, ev.Previous.GetResource()) // without the fields, it is still news
 		return strings.TrimSuffix("updated"+by(ev)+": "+cli.Cut(changes, maxChangedWidth), ": ")
 	}

@@ -2,11 +2,13 @@ package watch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
@@ -116,6 +118,24 @@ func nodeNews(ev client.Event, before, n *api.Node, changed string) string {
 		return "is " + display.Word(n.Status.State)
 	}
 	return ""
+}
+
+// deletionNews describes the start of a resource's deletion, and each step of it.
+func deletionNews(ev client.Event, before, r *api.Resource) string {
+	switch {
+	case !kinds.IsDeleting(r):
+		return ""
+	case !kinds.IsDeleting(before):
+		return "is being deleted" + by(ev) + command.AndWaitsFor(r)
+	case command.WaitsFor(before) == command.WaitsFor(r):
+		return ""
+	case command.NamedFinalizers(before) == command.NamedFinalizers(r):
+		return "has no children left" + command.AndWaitsFor(r)
+	}
+
+	released := before.Copy()
+	released.Finalizers = slices.DeleteFunc(released.Finalizers, func(name string) bool { return slices.Contains(r.Finalizers, name) })
+	return "was released from " + command.NamedFinalizers(released) + by(ev) + command.AndWaitsFor(r)
 }
 
 func releaseNews(before, r *api.Release) string {

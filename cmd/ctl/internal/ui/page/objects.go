@@ -3,6 +3,8 @@ package page
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gogo/protobuf/types"
@@ -21,6 +23,7 @@ const (
 
 type objectsView struct {
 	Title, Noun, Text string
+	Owner             string   // only its children are listed
 	Columns           []string // the titles of objectRow.Cells
 	HasUsers          bool     // services can use objects of this kind
 	Rows              []objectRow
@@ -32,6 +35,7 @@ type objectRow struct {
 	Cells    []string
 	Updated  *types.Timestamp
 	Users    some[link]
+	Notes    [][]link // the lines below the name
 }
 
 // objects returns the view that lists the objects of a kind. The managers search and sort, because there can be very many resources.
@@ -45,6 +49,9 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 		prefix := v.Text
 		if kind, name, ok := strings.Cut(v.Text, "/"); ok && kind != "" && k.Number == holdfast.Kind_KIND_RESOURCE {
 			r.Selector.Where, prefix = kinds.OfResourceKind(kind, ""), name
+		}
+		if owner := q.form.Get("owner"); owner != "" && k.Number == holdfast.Kind_KIND_RESOURCE {
+			v.Owner, r.Selector.Where = owner, "."+kinds.FieldOwner+"="+strconv.Quote(strings.ToLower(owner))
 		}
 		if prefix != "" {
 			r.Selector.NamePrefixes = []string{prefix}
@@ -62,12 +69,30 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 			if o := wrapped.Value(); o != nil {
 				v.Rows = append(v.Rows, objectRow{
 					ID: o.GetID(), Name: command.FullName(k, o), Cells: cellsOf(o), Updated: o.GetMeta().UpdatedAt,
-					Users: first(users[o.GetID()], maxNames),
+					Users: first(users[o.GetID()], maxNames), Notes: notesOf(o),
 				})
 			}
 		}
 		return v, err
 	}
+}
+
+// notesOf says who owns a resource, and what its deletion waits for.
+func notesOf(o kinds.Object) (lines [][]link) {
+	r, _ := o.(*api.Resource)
+	if owner := r.GetOwner(); owner != "" {
+		lines = append(lines, []link{{Text: "owned by "}, {Text: owner, URL: address("resources", "text", owner)}})
+	}
+	if !kinds.IsDeleting(r) {
+		return lines
+	}
+
+	line := []link{{Text: "is being deleted" + command.AndWaitsFor(r)}}
+	if slices.Contains(r.Finalizers, kinds.ChildrenFinalizer) {
+		before, after, _ := strings.Cut(line[0].Text, "its children")
+		line = []link{{Text: before}, {Text: "its children", URL: address("resources", "owner", kinds.OwnerKey(r))}, {Text: after}}
+	}
+	return append(lines, line)
 }
 
 // cellsOf returns the cells that only the lists of networks and of resources have.
