@@ -37,7 +37,10 @@ func cellsOf(table string) (titles []string, rows []map[string]string) {
 	return titles, rows
 }
 
-func nameIn(row map[string]string) string { return row["NAME"] + row["HOSTNAME"] }
+func nameIn(row map[string]string) string {
+	_, ofResource, _ := strings.Cut(row["RESOURCE"], "/")
+	return row["NAME"] + row["HOSTNAME"] + ofResource
+}
 
 // checkList checks the laws of a command ls, given its results in all forms.
 func (s *stage) checkList(results map[form]result) {

@@ -1,6 +1,8 @@
 package gallery
 
 import (
+	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -27,6 +29,7 @@ func playManagers(t *testing.T, f form) *stage {
 		"member log-level debug", "cluster token --rotate worker", "member update --addr "+managers[1].Remote+" host2",
 		"lock migrations -- true", "cluster support --cpu-profile 0 $DIR/support.tar.gz", "cluster compact",
 	)
+	s.editAndLock()
 	s.change(6, "cluster hand-back --yes")
 	s.meanwhile("ui --no-browser")()
 
@@ -84,4 +87,24 @@ func startManagers(t *testing.T) []*manager.Running {
 	}
 	t.Fatal("the managers have not got their votes")
 	return nil
+}
+
+// editAndLock uses the commands for resources that start another process, which a simulated clock would not wait for.
+func (s *stage) editAndLock() {
+	s.write("flag.yml", "{kind: flag, name: checkout/new-cart, value: false}")
+	s.write("editor.sh", `text=$(sed s/false/true/ "$1") && echo "$text" > "$1"`)
+	defer func(before []string) { s.environ = before }(s.environ)
+	s.environ = append(s.environ, "PATH="+os.Getenv("PATH"), "TMPDIR="+s.dir, "EDITOR=sh "+s.dir+"/editor.sh")
+	s.change(0, "resource apply -f $DIR/flag.yml", "resource edit flag/checkout/new-cart")
+
+	// These stand for two processes that have asked for a lock.
+	for i, host := range []string{"build1", "build2"} {
+		s.write("place.yml", fmt.Sprintf("{kind: lock-queue, name: migrations/%d, value: {host: %s, pid: 4711}}", i, host))
+		if r := s.run("resource apply -f $DIR/place.yml", inPipe); r.code != 0 {
+			s.t.Fatal(r.screen)
+		}
+	}
+	s.read(0, "lock --list", "resource ls")
+	s.change(2, "lock ls")
+	s.change(0, "lock ls -- true")
 }

@@ -114,6 +114,9 @@ func retouchRealValues(text string) string {
 		{`(?m)^[0-9a-f]{32}`, "557c12f2a6517d3ae008a4b3d182b352"},
 		{`/[A-Z2-7]{26}/`, "/…/"},
 		{`(?m)^CTL +GO +REVISION\n(\S+) +go.*`, "CTL         GO         REVISION\n$1   go1.26.0"},
+		{`ASKED +PID`, "ASKED    PID"},
+		{`(?m)^(migrations +\w+ +)\d+s ago +`, "${1}1s ago   "},
+		{`(?m)^(flag/\S+ +)\d+s +`, "${1}1s    "},
 		{`revision \d+`, "revision 15"},
 		{`\d+(\.\d+)? KiB`, "7.613 KiB"},
 		{

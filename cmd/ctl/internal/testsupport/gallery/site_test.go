@@ -76,7 +76,7 @@ func playSite(t *testing.T, f form) *stage {
 		s.skipToFirstRevision(e.client)
 	}
 
-	for _, chapter := range []func(){s.deploy, s.update, s.fail, s.look, s.maintain, s.store, s.mistakes, s.remove, s.help} {
+	for _, chapter := range []func(){s.deploy, s.update, s.fail, s.look, s.maintain, s.store, s.owners, s.mistakes, s.remove, s.help} {
 		chapter()
 	}
 	return s.stage
@@ -242,21 +242,56 @@ func (s site) store() {
 		"resource apply -f $DIR/widgets.yml", "resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json",
 	)
 
-	interrupt := s.meanwhile("watch resources")
+	interrupt := s.meanwhile("watch widget")
 	s.write("widgets.yml", fmt.Sprintf(widgets, "green"))
 	s.change(0, "resource apply -m 'paint it' -f $DIR/widgets.yml")
 	time.Sleep(time.Second)
 	interrupt()
 
 	s.read(0,
-		"resource ls", "resource inspect widget/a", "resource history widget/a", "resource schema show widget",
+		"resource ls", "resource ls widget/a", "resource kinds", "resource get widget/a",
+		"resource inspect widget/a", "resource history widget/a", "resource schema show widget",
 		"extension ls", "extension inspect widget", "extension history widget",
 	)
 	s.read(1, "resource diff widget/a", "extension diff widget")
 	s.change(0,
-		"resource restore --version v1 widget/a", "resource schema rm widget", "resource rm widget/a widget/b", "extension rm widget",
-		"extension restore widget",
+		"resource restore --version v1 widget/a", "resource patch widget/a -p 'status: {phase: Ready}'",
+		"resource wait --for status.phase=Ready widget/a",
 	)
+	s.change(5, "resource wait --for value.size=4 --timeout 10s widget/a")
+	s.change(1, "resource patch widget/a -p 'color: blue'", "resource patch widget/a -p 'value: {size: big}'")
+	s.read(7, "resource ls widgets")
+	s.change(0,
+		"resource schema rm widget", "resource rm widget/a", "resource rm -l .kind=widget", "extension rm widget", "extension restore widget",
+	)
+}
+
+func (s site) owners() {
+	s.begin("09-store-owners")
+	s.write("tenant.yml", `
+- {kind: backup, name: shop-1, owner: database/shop, value: {}}
+- {kind: database, name: shop, owner: tenant/acme, finalizers: [cloud], value: {engine: postgres}, status: {phase: Ready}}
+- {kind: database, name: wiki, owner: tenant/acme, finalizers: [cloud, dns], value: {engine: mysql}}
+- {kind: tenant, name: acme, finalizers: [billing], value: {contact: it@example.com, plan: gold, regions: [eu], seats: 40}}
+`)
+	s.change(0, "resource apply -f $DIR/tenant.yml")
+	s.read(0, "resource ls --tree", "resource ls database")
+
+	interrupt := s.meanwhile("watch tenant")
+	s.change(0, "resource rm -m 'contract ended' tenant/acme")
+	time.Sleep(time.Minute)
+	s.say("No controller runs, so nobody releases the finalizers.")
+	s.read(0, "resource ls --tree tenant/acme", "resource ls -l .deleting=true")
+	s.change(5, "resource wait --for delete --timeout 10s tenant/acme")
+	s.change(6, "resource apply -f $DIR/tenant.yml", "resource release tenant/acme children")
+	s.change(7, "resource release database/shop clod")
+
+	for _, line := range []string{"database/wiki dns", "database/wiki cloud", "-l .deleting=true cloud", "tenant/acme billing"} {
+		s.change(0, "resource release "+line)
+		time.Sleep(time.Second)
+	}
+	s.change(0, "resource wait --for delete tenant/acme")
+	interrupt()
 }
 
 func (s site) mistakes() {
@@ -283,7 +318,7 @@ func (s site) remove() {
 func (s site) help() {
 	s.begin("12-help")
 	s.read(2, "", "service")
-	s.read(0, "--help", "service wait --help")
+	s.read(0, "--help", "service wait --help", "resource --help")
 
 	script := s.run("completion bash", form{output: s.form.output}) // nobody reads it
 	checkLaws(s.t, script)
