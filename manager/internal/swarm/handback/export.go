@@ -18,6 +18,7 @@ import (
 // export returns a state as SwarmKit's managers need it.
 func export(tx store.ReadTx) *api.StoreSnapshot {
 	s := &api.StoreSnapshot{}
+	doomed := findDoomedTrees(tx)
 	for _, t := range store.Tables() {
 		for o := range t.After(tx, "") {
 			o = t.Describe().Copy(o)
@@ -34,7 +35,7 @@ func export(tx store.ReadTx) *api.StoreSnapshot {
 				}
 				o.Status.Message = withoutAdvice(o.Status.Message, "")
 			case *api.Resource:
-				if kinds.Expires(o) { // it would never expire
+				if kinds.Expires(o) || doomed.has(o) { // SwarmKit would never remove it
 					continue
 				}
 			case *api.Service:

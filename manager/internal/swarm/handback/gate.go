@@ -137,23 +137,6 @@ func warnings(tx store.ReadTx) []string {
 	return slices.Compact(all)
 }
 
-// resourceWarnings returns what happens to the resources of each kind.
-func resourceWarnings(tx store.ReadTx) (all []string) {
-	expiring := map[string]int{}
-	for o := range store.Resources.After(tx, "") {
-		switch r, _ := o.(*api.Resource); {
-		case kinds.Expires(r):
-			expiring[strings.ToLower(r.Kind)]++
-		case r.Status != nil:
-			all = append(all, fmt.Sprintf("resources of the kind %s lose their status", strings.ToLower(r.Kind)))
-		}
-	}
-	for kind, n := range expiring {
-		all = append(all, fmt.Sprintf("resources of the kind %s with a time to live are left out, because they would never expire: %d", kind, n))
-	}
-	return all
-}
-
 // volumeWarnings says how to make Docker's managers call the drivers of the cluster volumes. They connect to a driver only when a volume
 // is created with it, which must happen after the hand-back, and at an engine's socket.
 func volumeWarnings(tx store.ReadTx) (all []string) {
