@@ -221,3 +221,9 @@ groups:
         annotations:
           summary: The driver {{ $labels.driver }} keeps failing to create, attach, detach or delete volume {{ $labels.volume }}.
           description: To see the driver's error, run "ctl volume ls".
+      - alert: HoldfastDeletionStuck
+        expr: max by (job) (max_over_time(holdfast_resources_deleting_oldest_seconds[2m])) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: A resource was deleted more than an hour ago, and still waits for a finalizer.
+          description: To find it, run "ctl resource ls -l .deleting=true". Repair its controller, or skip the cleanup with "ctl resource release KIND/NAME FINALIZER".

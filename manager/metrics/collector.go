@@ -108,7 +108,7 @@ func truth(is bool) float64 {
 }
 
 func families() []family {
-	return slices.Concat(stateFamilies(), upkeepFamilies(), objectFamilies(), volumeFamilies())
+	return slices.Concat(stateFamilies(), upkeepFamilies(), objectFamilies(), volumeFamilies(), deletionFamilies())
 }
 
 func stateFamilies() []family {

@@ -26,6 +26,7 @@ type inventory struct {
 	releases  []*api.Release // the newest of each stack
 	nodes     []*api.Node
 	volumes   []*api.Volume
+	deletions deletions
 	omitted   map[string]int // the number of objects beyond maxObjects, by kind
 	estimated int            // the number of services whose state is an estimate
 }
@@ -47,7 +48,11 @@ func takeInventory(tx store.ReadTx, now time.Time) (inventory, error) {
 	if err != nil {
 		return inventory{}, err
 	}
-	in := inventory{omitted: map[string]int{}, estimated: estimated}
+	deleting, err := surveyDeletions(tx, now)
+	if err != nil {
+		return inventory{}, err
+	}
+	in := inventory{omitted: map[string]int{}, estimated: estimated, deletions: deleting}
 	in.services, in.omitted["service"] = mostUrgent(services, serviceUrgency)
 	in.releases, in.omitted["stack"] = mostUrgent(releases, releaseUrgency)
 	in.nodes, in.omitted["node"] = mostUrgent(nodes, nodeUrgency)

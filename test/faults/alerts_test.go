@@ -171,6 +171,12 @@ func TestAlertsOnWrittenSeries(t *testing.T) {
 		"a user's replica at another manager was not renewed": {
 			slices.Concat(userCertificate("m1", time.Hour, day), userCertificate("m2", day, day)), "30m", []string{"UserCertificateExpires"},
 		},
+		"a deletion has waited for 50 minutes": {
+			[]series{{`holdfast_resources_deleting_oldest_seconds{job="good"}`, "1200+60x60"}}, "30m", nil,
+		},
+		"a deletion has waited for 70 minutes": {
+			[]series{{`holdfast_resources_deleting_oldest_seconds{job="good"}`, "2400+60x60"}}, "30m", []string{"DeletionStuck"},
+		},
 		"a release was rolled back": {
 			[]series{{`holdfast_stack_rollback_timestamp_seconds{job="good",stack="shop"}`, "60x60"}}, "30m", []string{"ReleaseRolledBack"},
 		},
