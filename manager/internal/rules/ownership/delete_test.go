@@ -99,11 +99,11 @@ func TestControlAPIKeepsOwnership(t *testing.T) {
 }
 
 func TestLargestResourcesCanBeDeletedAtAFullQuota(t *testing.T) {
-	const children = 6 // more than fit into one transaction
+	const count = 6 // more than fit into one transaction
 	c := newCluster(t, loadFiles(t))
 	c.must(add("a/top", finalizers("f")))
 	keys := []string{"a/top"}
-	for i := range children {
+	for i := range count {
 		keys = append(keys, fmt.Sprint("b/x", i))
 		c.must(add(keys[i+1], ownedBy("a/top"), finalizers("f")))
 	}
@@ -151,21 +151,21 @@ func (c *cluster) addMany(count int, nth func(int) *api.Resource) {
 }
 
 func TestLargeTreesTakeFewTransactions(t *testing.T) {
-	const children = 3*store.MaxOperations + 1
+	const count = 3*store.MaxOperations + 1
 	for name, row := range map[string]struct {
 		edits        []edit
 		grandchild   bool
 		left, atMost int
 	}{
 		"plain children":           {left: 0, atMost: 5},
-		"children with finalizers": {edits: []edit{finalizers("f")}, left: children + 1, atMost: 5},
+		"children with finalizers": {edits: []edit{finalizers("f")}, left: count + 1, atMost: 5},
 		"children with children":   {grandchild: true, left: 0, atMost: 60},
 	} {
 		c := newCluster(t, loadFiles(t))
 		c.must(add("a/top"))
-		c.addMany(children, func(i int) *api.Resource { return edited(item(fmt.Sprint("a/x", i), ownedBy("a/top")), row.edits...) })
+		c.addMany(count, func(i int) *api.Resource { return edited(item(fmt.Sprint("a/x", i), ownedBy("a/top")), row.edits...) })
 		if row.grandchild {
-			c.addMany(children, func(i int) *api.Resource { return item(fmt.Sprint("b/x", i), ownedBy(fmt.Sprint("a/x", i))) })
+			c.addMany(count, func(i int) *api.Resource { return item(fmt.Sprint("b/x", i), ownedBy(fmt.Sprint("a/x", i))) })
 		}
 
 		transactions := 0
