@@ -3,6 +3,8 @@ package peers
 import (
 	"testing"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
@@ -14,6 +16,9 @@ func TestWhatMayUseAFullDisk(t *testing.T) {
 			Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: image}}},
 			Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: replicas}},
 		}}
+	}
+	deleting := func(finalizers ...string) *api.Resource {
+		return &api.Resource{Finalizers: finalizers, DeletedAt: &types.Timestamp{Seconds: 1}}
 	}
 	type changes = []state.Change
 	web := service("web:1", 2)
@@ -42,6 +47,9 @@ func TestWhatMayUseAFullDisk(t *testing.T) {
 		"a rollback that recreates":       {changes{{New: web}, {New: release}}, true, withRootsReserve},
 		"a removal that keeps a release":  {changes{{Old: web}, {Old: release, New: release}}, false, withRootsReserve},
 		"the removal of a volume":         {changes{{Old: &api.Volume{}, New: &api.Volume{PendingDelete: true}}}, false, withRootsReserve},
+		"the mark of a resource":          {changes{{Old: &api.Resource{}, New: deleting("cloud")}}, false, withRootsReserve},
+		"the release of a finalizer":      {changes{{Old: deleting("cloud"), New: deleting()}}, false, withRootsReserve},
+		"an update of a marked resource":  {changes{{Old: deleting("cloud"), New: deleting("cloud")}}, false, never},
 		"a plain removal":                 {changes{{Old: web}}, false, always},
 		"a change of a node":              {changes{{Old: &api.Node{}, New: &api.Node{}}}, false, always},
 	} {

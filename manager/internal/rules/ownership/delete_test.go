@@ -85,14 +85,16 @@ func TestControlAPIKeepsOwnership(t *testing.T) {
 	})
 	c.check(err)
 	for _, key := range []string{"a/top", "b/x"} {
-		if _, err := control.RemoveResource(t.Context(), &api.RemoveResourceRequest{ResourceID: c.get(key).ID}); !errkind.Is(err, errkind.Refused) {
+		_, err := control.RemoveResource(t.Context(), &api.RemoveResourceRequest{ResourceID: c.get(key).ID})
+		if !errkind.Is(err, errkind.Refused) {
 			t.Errorf("removal of %s: %v", key, err)
 		}
 	}
 
 	extensions, err := store.Extensions.FindAll(c.Store.Root(), store.ByName("b"))
 	c.check(err)
-	if _, err := control.RemoveExtension(t.Context(), &api.RemoveExtensionRequest{ExtensionID: extensions[0].ID}); !errkind.Is(err, errkind.Refused) {
+	_, err = control.RemoveExtension(t.Context(), &api.RemoveExtensionRequest{ExtensionID: extensions[0].ID})
+	if !errkind.Is(err, errkind.Refused) {
 		t.Errorf("removal of the kind of a marked resource: %v", err)
 	}
 	c.want("a/top; b/x! < a/top [f]")

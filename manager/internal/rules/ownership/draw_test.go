@@ -32,7 +32,8 @@ func (m *model) drawClient() client {
 
 // drawTransaction returns a restore, or up to three operations on different names.
 func (m *model) drawTransaction(who client) (operations []*holdfast.Operation) {
-	if ids := slices.Sorted(maps.Keys(m.world.previous)); len(ids) > 0 && m.chance(10) {
+	ids := slices.Sorted(maps.Keys(m.world.previous))
+	if len(ids) > 0 && m.chance(10) {
 		return []*holdfast.Operation{restore(m.world.previous[ids[m.random.IntN(len(ids))]], 0)}
 	}
 

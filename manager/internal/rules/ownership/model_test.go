@@ -217,7 +217,7 @@ func (m *model) finishWrite(r *request, done <-chan struct{}) {
 		got, m.repeatable = m.world.after(revision), r
 	}
 	if isAccepted != (r.err == nil) || got.String() != want.String() {
-		m.obey(fmt.Errorf("laws 8 and 9: the model accepts the transaction: %t, and expects:\n%v\nbut the result is:\n%v", isAccepted, want, got))
+		m.obey(fmt.Errorf("laws 8 and 9: want success: %t, and:\n%v\nbut the result is:\n%v", isAccepted, want, got))
 	}
 
 	m.follow()

@@ -199,7 +199,8 @@ func allowsFinalizers(old, r *api.Resource) bool {
 }
 
 func (w world) allowsExpiry(old, r *api.Resource) bool {
-	if joins := r.SessionID != "" && r.SessionID != old.GetSessionID(); joins && w.byID(r.SessionID).GetTTL() == nil {
+	joins := r.SessionID != "" && r.SessionID != old.GetSessionID()
+	if joins && w.byID(r.SessionID).GetTTL() == nil {
 		return false
 	}
 	if kinds.Expires(r) {

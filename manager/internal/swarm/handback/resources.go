@@ -68,7 +68,8 @@ func resourceWarnings(tx store.ReadTx) []string {
 		all = append(all, fmt.Sprintf("resources of the kind %s with a time to live are left out, because they would never expire: %d", kind, n))
 	}
 	for kind, n := range deleting {
-		all = append(all, fmt.Sprintf("resources of the kind %s that are being deleted are left out, and their cleanups do not run: %d", kind, n))
+		const text = "resources of the kind %s that are being deleted are left out, and their cleanups do not run: %d"
+		all = append(all, fmt.Sprintf(text, kind, n))
 	}
 	return all
 }
