@@ -68,7 +68,7 @@ func TestQuota(t *testing.T) {
 		refusal       string
 	}{
 		"below the quota":       {[]item{{"a/x", 50_000, false}}, []item{{"a/y", 40_000, false}}, ""},
-		"beyond it":             {[]item{{"a/x", 50_000, false}}, []item{{"b/y", 50_000, false}}, "the cluster's resources use 49.34KiB"},
+		"beyond it":             {[]item{{"a/x", 50_000, false}}, []item{{"b/y", 50_000, false}}, "the cluster's resources use 49.34 KiB"},
 		"beyond that of a kind": {nil, []item{{"Small/x", 10_000, false}}, "of kind small use 0 B, and their quota is 9.766 KiB"},
 		"a removal":             {[]item{{"a/x", 200_000, false}, {"a/y", 1, false}}, []item{{"a/y", -1, false}}, ""},
 		"the same size":         {[]item{{"small/x", 200_000, false}}, []item{{"small/x", 200_000, false}}, ""},
