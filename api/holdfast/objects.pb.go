@@ -2284,7 +2284,7 @@ func (m *Update) GetSpecOnly() bool {
 	return false
 }
 
-// Remove removes an object.
+// Remove removes an object. A resource with children or finalizers is only marked as deleted, and the leader removes it later.
 type Remove struct {
 	Kind Kind   `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.v1.Kind" json:"kind,omitempty"`
 	ID   string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
@@ -2722,7 +2722,8 @@ func (m *TxnRequest) GetKeysOnly() bool {
 
 type TxnResponse struct {
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The result of each operation, in order: the new object or, for a remove, the removed one.
+	// The result of each operation, in order: the new object or, for a remove, the removed one. A resource that was only marked has
+	// deleted_at set.
 	Objects []*Object `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`
 	// What was accepted, but is probably a mistake, such as a resource's JSON without a type URL. The texts are for people.
 	Warnings         []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
