@@ -128,6 +128,7 @@ func runReadme(t *testing.T, root string) {
 		t.Fatal(err)
 	}
 	_, section, _ := strings.Cut(string(readme), "\n## Run containers\n")
+	section, _, _ = strings.Cut(section, "\n```text\n") // the output of another cluster follows the commands
 	printed := ""
 	for _, found := range regexp.MustCompile(`(?m)^\$ ([^#\n]*).*\n((?:[^$`+"`"+`].*\n)*)`).FindAllStringSubmatch(section, -1) {
 		printed = first.run(found[1])

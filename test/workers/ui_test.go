@@ -56,11 +56,11 @@ func TestPageActions(t *testing.T) {
 	f.serve(2, "--update-delay", "1h", "--update-monitor", "10ms", "--rollback-monitor", "10ms")
 	p.Await("", "Nothing is wrong now", "web running 2/2", "1 of 1 voting managers", "Backups not scheduled")
 
-	shown := says(t, p.Get("do?action=scale&id=web&replicas=5"), ok, `replicas "2" → "5"`, command+"service scale web=5")
+	shown := says(t, p.Get("do?action=scale&id=web&replicas=5"), ok, `replicas 2 → 5`, command+"service scale web=5")
 	f.change("service", "scale", "--detach", "web=3")
-	shown = says(t, p.Confirm(shown, "more users"), conflict, "changed after this page was loaded", `replicas "3" → "5"`)
+	shown = says(t, p.Confirm(shown, "more users"), conflict, "changed after this page was loaded", `replicas 3 → 5`)
 	p.Await(web, "3 of 3 tasks are running")
-	says(t, p.Confirm(shown, "more users"), ok, `more users spec.replicated.replicas "3" → "5"`)
+	says(t, p.Confirm(shown, "more users"), ok, `more users spec.replicated.replicas 3 → 5`)
 	says(t, p.Confirm(shown, "twice"), conflict, "There is nothing to change")
 	p.Await(web, "5 of 5 tasks are running")
 
@@ -93,7 +93,7 @@ func TestPageActions(t *testing.T) {
 	shown = p.Follow(says(t, p.Get("stack?name=shop"), ok, "Release 2 deployed", `"app:1" → "app:2"`), "Roll back to release 1…")
 	says(t, shown, ok, `"app:2" → "app:1"`, command+"stack rollback shop --to 1")
 	f.change("service", "scale", "--detach", "shop_api=2") // this makes no release
-	shown = says(t, p.Confirm(shown, "back"), conflict, `replicas "2" → "1"`)
+	shown = says(t, p.Confirm(shown, "back"), conflict, `replicas 2 → 1`)
 	says(t, p.Confirm(shown, "back"), ok, "Release 3", "(rollback to 1) back")
 
 	for path, status := range map[string]int{

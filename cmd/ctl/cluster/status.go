@@ -43,10 +43,10 @@ type status struct {
 	UnfedEngines []string `json:"unfedEngines"`
 	AwaitedNodes []string `json:"awaitedNodes"`
 
-	UnlockKeyPending string `json:"unlockKeyPending"`
-
 	Health    clusterstate.Health `json:"health"`
 	Tolerates int                 `json:"tolerates"` // how many more managers may fail
+
+	UnlockKeyPending string `json:"unlockKeyPending"`
 }
 
 // following says how the cluster follows a Docker swarm.

@@ -90,7 +90,9 @@ func (o *cpOptions) run(ctx context.Context, c *client.Client, args []string) (e
 	if err := transfer(ctx); err != nil || args[1] == "-" {
 		return err
 	}
-	o.env.Donef("Copied %s to %s.", args[0], args[1])
+	if o.env.OnlyConfirms() { // like docker cp, this is silent in a script
+		o.env.Donef("Copied %s to %s.", args[0], args[1])
+	}
 	return nil
 }
 
