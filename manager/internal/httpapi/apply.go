@@ -140,24 +140,5 @@ func mergePatch(document, patch []byte) (_ []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return jsonvalue.EncodeExact(merge(tree, changes)), nil
-}
-
-func merge(tree, patch any) any {
-	changes, isObject := patch.(map[string]any)
-	if !isObject {
-		return patch
-	}
-	fields, isObject := tree.(map[string]any)
-	if !isObject {
-		fields = map[string]any{}
-	}
-	for name, change := range changes {
-		if change == nil {
-			delete(fields, name)
-		} else {
-			fields[name] = merge(fields[name], change)
-		}
-	}
-	return fields
+	return jsonvalue.EncodeExact(jsonvalue.MergePatch(tree, changes)), nil
 }

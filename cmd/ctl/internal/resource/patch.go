@@ -142,29 +142,8 @@ func patchedJSON(stored *types.Any, patch any) (*types.Any, error) {
 		return nil, err
 	}
 
-	if next := jsonvalue.Wrap(jsonvalue.EncodeExact(mergePatch(tree, changes))); !jsonvalue.Same(stored, next) {
+	if next := jsonvalue.Wrap(jsonvalue.EncodeExact(jsonvalue.MergePatch(tree, changes))); !jsonvalue.Same(stored, next) {
 		return next, nil
 	}
 	return stored, nil
-}
-
-// mergePatch is the algorithm of RFC 7396. It changes the tree.
-func mergePatch(tree, patch any) any {
-	changes, isObject := patch.(map[string]any)
-	if !isObject {
-		return patch
-	}
-	fields, isObject := tree.(map[string]any)
-	if !isObject {
-		fields = map[string]any{}
-	}
-
-	for name, value := range changes {
-		if value == nil {
-			delete(fields, name)
-		} else {
-			fields[name] = mergePatch(fields[name], value)
-		}
-	}
-	return fields
 }
