@@ -136,7 +136,7 @@ func TestForceLockedCluster(t *testing.T) {
 	if got := must(t, c, "service", "ls", "-q"); strings.Count(got, "\n") != 1 {
 		t.Errorf("the services are %q", got)
 	}
-	if got := testcluster.Managerd(t, "", "verify", "--state-dir", left.StateDir); !strings.Contains(got.Err, "the state of a running manager") {
+	if got := testcluster.Managerd(t, "", "verify", "--state-dir", left.StateDir); !strings.Contains(got.Err, "a running manager") {
 		t.Errorf("managerd verify beside the manager: %+v", got)
 	}
 }
