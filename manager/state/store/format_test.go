@@ -99,8 +99,8 @@ func TestIndexesOfFormat(t *testing.T) {
 	const format, want = 7, "node: name role membership held; service: name network secret config port depends-on stack held; " +
 		"task: name service node service-slot service-state state desired-state network secret config volume held endpoint; " +
 		"network: name stack held ingress; cluster: name; " +
-		"secret: name stack; resource: name kind expires session; extension: name; config: name stack; volume: name group driver; " +
-		"release: name stack; swarm: name; "
+		"secret: name stack; resource: name kind expires session owner deleting; extension: name; config: name stack; " +
+		"volume: name group driver; release: name stack; swarm: name; "
 	got := ""
 	for _, table := range store.Tables() {
 		got += table.Noun() + ":"
