@@ -23,21 +23,21 @@ func (tx *Tx) storeActions(changelist []state.Change) []StoreAction {
 }
 
 func (t *AnyTable) storeAction(c state.Change, now *newer) StoreAction {
-	was := t.values(c.Old)
+	was := valuesIn(t.kept, c.Old)
 	return StoreAction{
 		Kind: t.Kind(), Action: c.Action(), ID: c.Object().GetID(), Object: now.data,
 		Added: without(now.values, was), Removed: without(was, now.values),
 	}
 }
 
-// apply adds a committed action. One that does not fit the state is a bug or corruption, and fails with
+// apply adds a committed action to a batch. One that does not fit the state is a bug or corruption, and fails with
 // errkind.Internal.
-func (b *batch) apply(c *StoreAction, revision uint64) (done change, err error) {
+func (c *StoreAction) apply(b *batch, revision uint64) (done change, err error) {
 	t := TableOf(c.Kind)
 	if t == nil {
 		return done, errkind.New(errkind.Internal, "a committed change has kind %d, which this version does not know", c.Kind)
 	}
-	done = change{table: t, old: b.get(t, c.ID)}
+	done = change{table: t.objects, old: b.get(t.objects, c.ID)}
 	create, remove := c.Action == api.StoreActionKind_STORE_ACTION_CREATE, c.Action == api.StoreActionKind_STORE_ACTION_REMOVE
 	switch {
 	case c.ID == "" || remove != (len(c.Object) == 0):
@@ -48,17 +48,6 @@ func (b *batch) apply(c *StoreAction, revision uint64) (done change, err error) 
 	if !remove {
 		done.now = record{id: c.ID, data: c.Object, version: revision}
 	}
-	b.set(objectKey{t.Kind(), c.ID}, done.now)
-	for _, value := range c.Removed {
-		b.edit(t, indexKey(value, c.ID), false)
-	}
-	for _, value := range c.Added {
-		b.edit(t, indexKey(value, c.ID), true)
-	}
-	b.derive(done)
-	b.count(done)
-	if remove {
-		b.edit(t, removalKey(c.ID, revision), true)
-	}
+	b.put(done, revision, c.Added, c.Removed)
 	return done, nil
 }

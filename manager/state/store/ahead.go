@@ -14,9 +14,8 @@ type ahead struct {
 	objects map[holdfast.Kind]map[string]*newer // by ID; apart by kind, since some finders look at all
 	byValue map[tableValue][]string             // IDs of objects with a value in an index
 	changes int                                 // so far
-	seen    overlay                             // the last result of view
 	log     []step                              // oldest first
-	tallies map[question]tally                  // of all objects of HEAD
+	tallies headTallies                         // of all objects of HEAD
 }
 
 // newer is an object of HEAD.
@@ -37,16 +36,33 @@ type step struct {
 
 // tableValue is a value in an index of a table, made by indexValue.
 type tableValue struct {
-	table *AnyTable
+	kind  holdfast.Kind
 	value string
 }
 
 // at returns an object that is ahead of ROOT, or nil.
 func (a *ahead) at(key objectKey) *newer { return a.objects[key.kind][key.id] }
 
+// ofKind returns the objects of a kind that are ahead of ROOT, by ID. The result must not be changed.
+func (a *ahead) ofKind(kind holdfast.Kind) map[string]*newer { return a.objects[kind] }
+
+// having returns the IDs of those among them that have a value in an index. The result must not be changed.
+func (a *ahead) having(kind holdfast.Kind, value string) []string {
+	return a.byValue[tableValue{kind, value}]
+}
+
+// mark returns a number for this moment, which grows with each change.
+func (a *ahead) mark() int { return a.changes }
+
+// wasAt reports whether an object was already ahead of ROOT at the moment of a mark.
+func (a *ahead) wasAt(key objectKey, mark int) bool {
+	n := a.at(key)
+	return n != nil && n.since <= mark
+}
+
 // newer returns the entry for a new version of an object, or for its removal if o is nil.
 func (t *AnyTable) newer(o state.Object, revision uint64) (*newer, error) {
-	n := &newer{object: o, values: t.values(o), revision: revision}
+	n := &newer{object: o, values: valuesIn(t.kept, o), revision: revision}
 	if o == nil {
 		return n, nil
 	}
@@ -58,22 +74,22 @@ func (t *AnyTable) newer(o state.Object, revision uint64) (*newer, error) {
 }
 
 // set makes next the newest version of an object. It returns what was there, for undo.
-func (a *ahead) set(t *AnyTable, key objectKey, next *newer) *newer {
+func (a *ahead) set(key objectKey, next *newer) *newer {
 	was := a.at(key)
 	a.changes++
 	next.since = a.changes
 	if was != nil {
 		next.since = was.since
 	}
-	a.put(t, key, next)
+	a.put(key, next)
 	return was
 }
 
 // put replaces an entry, which is nil if ROOT has the newest version.
-func (a *ahead) put(t *AnyTable, key objectKey, next *newer) {
+func (a *ahead) put(key objectKey, next *newer) {
 	if was := a.at(key); was != nil {
 		for _, value := range was.values {
-			v := tableValue{t, value}
+			v := tableValue{key.kind, value}
 			switch ids := a.byValue[v]; {
 			case len(ids) == 1:
 				delete(a.byValue, v)
@@ -91,7 +107,7 @@ func (a *ahead) put(t *AnyTable, key objectKey, next *newer) {
 	}
 	a.objects = with(a.objects, key.kind, with(a.objects[key.kind], key.id, next))
 	for _, value := range next.values {
-		v := tableValue{t, value}
+		v := tableValue{key.kind, value}
 		a.byValue = with(a.byValue, v, append(a.byValue[v], key.id))
 	}
 }
@@ -104,7 +120,7 @@ func (a *ahead) follow(now position) bool {
 		a.log = a.log[1:]
 		for _, key := range s.keys {
 			if n := a.at(key); n != nil && n.revision <= s.revision {
-				a.put(tableOf(key.kind), key, nil)
+				a.put(key, nil)
 			}
 		}
 		same = s.revision < now.revision || string(s.txnID) == string(now.txnID)
@@ -112,14 +128,15 @@ func (a *ahead) follow(now position) bool {
 	return same
 }
 
-// view returns what a finder that begins now sees, whatever the transaction changes meanwhile.
-func (a *ahead) view() overlay {
-	if seen, ok := a.seen.(aheadView); !ok || seen.until != a.changes { // a new one takes an allocation
-		a.seen = aheadView{a, a.changes}
+// overlay returns what a finder that begins now sees, whatever the transaction changes meanwhile.
+func (tx *Tx) overlay() overlay {
+	if seen, ok := tx.seen.(aheadView); !ok || seen.until != tx.ahead.mark() { // a new one takes an allocation
+		tx.seen = aheadView{tx.ahead, tx.ahead.mark()}
 	}
-	return a.seen
+	return tx.seen
 }
 
+// aheadView is the overlay of a write transaction: the objects that are ahead of ROOT.
 type aheadView struct {
 	*ahead
 	until int
@@ -127,7 +144,7 @@ type aheadView struct {
 
 // get implements overlay.
 func (a aheadView) get(t *AnyTable, id string, _ record) (o state.Object, other bool) {
-	n := a.objects[t.Kind()][id]
+	n := a.at(objectKey{t.Kind(), id})
 	if n == nil {
 		return nil, false
 	}
@@ -136,8 +153,7 @@ func (a aheadView) get(t *AnyTable, id string, _ record) (o state.Object, other 
 
 // hides implements overlay.
 func (a aheadView) hides(t *AnyTable, r record) bool {
-	n := a.objects[t.Kind()][r.id]
-	return n != nil && n.since <= a.until
+	return a.wasAt(objectKey{t.Kind(), r.id}, a.until)
 }
 
 // matching implements overlay.
@@ -151,11 +167,11 @@ func (a aheadView) matching(t *AnyTable, x *field, value string, prefix bool) (f
 		}
 	}
 	if at := slices.Index(t.kept, x); at >= 0 && !prefix {
-		for _, id := range a.byValue[tableValue{t, indexValue(at, value)}] {
-			try(a.objects[t.Kind()][id])
+		for _, id := range a.having(t.Kind(), indexValue(at, value)) {
+			try(a.at(objectKey{t.Kind(), id}))
 		}
 	} else {
-		for _, n := range a.objects[t.Kind()] {
+		for _, n := range a.ofKind(t.Kind()) {
 			try(n)
 		}
 	}

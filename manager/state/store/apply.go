@@ -51,23 +51,13 @@ func (s *MemoryStore) failEarlierTerms(term uint64) {
 		s.head = nil
 	}
 	s.mu.Unlock()
-	q := &s.queue
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for len(q.waiting) > 0 && q.waiting[0].entry.term < term {
-		q.popLocked(errNotLeading("another leader was elected before the write was replicated"))
-	}
+	s.queue.failBefore(term)
 }
 
 // acceptWrites accepts writes once the first entry of this leader's term is applied. It takes the write lock only for
 // that entry, since a running writer must not delay commits.
 func (s *MemoryStore) acceptWrites(term uint64) {
-	s.queue.mu.Lock()
-	opens := s.queue.leadsLocked(term) && s.queue.opened < term
-	if opens {
-		s.queue.opened = term
-	}
-	s.queue.mu.Unlock()
+	opens := s.queue.open(term)
 	if !opens {
 		return
 	}
@@ -80,11 +70,8 @@ func (s *MemoryStore) acceptWrites(term uint64) {
 
 // resetHead sets HEAD to ROOT and fails all waiting transactions. The caller holds the write lock.
 func (s *MemoryStore) resetHead(term uint64, why error) {
-	s.queue.mu.Lock()
-	s.queue.resets++
-	s.queue.cutLocked(0, func(*pending) error { return why })
-	s.queue.mu.Unlock()
-	s.head = newHead(s.root.Load(), term)
+	s.queue.reset(why)
+	s.head = s.headAtRoot(term)
 }
 
 // applyEntry applies an entry's transactions to next, and publishes next.
@@ -97,12 +84,8 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	if err != nil {
 		return err
 	}
-	changes := 0
-	for _, t := range transactions {
-		changes += len(t.Changes)
-	}
-	next.log.pack(s.opts.UnpackedLogBytes, &s.packer) // first, so that the new entries are not packed before watchers have seen them
-	a := applying{store: s, next: next, batch: newBatch(next, changes), versions: versionEditor{versions: next.versions}, limits: entry.Versions}
+
+	a := s.beginApplying(next, &entry, transactions)
 	for i, t := range transactions {
 		if !a.fits(t, e.Term) {
 			a.refused = append(a.refused, t)
@@ -112,31 +95,13 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 			return fmt.Errorf("transaction for revision %d: %w", t.Revision, err)
 		}
 	}
-	if a.limits != nil {
-		a.versions.trim(a.limits, next.format, next.at, a.batch.exists)
-	}
-	untrimmed := next.log
-	next.log.trim(min(entry.Compact, next.revision), s.opts.MaxLog, s.opts.MaxLogBytes)
-	a.batch.forget(&untrimmed, next.log.floor)
-	if next.db, err = a.batch.commit(); err != nil {
+	if err := a.finish(); err != nil {
 		return err
 	}
-	next.directories = next.directories.after(&a.batch, next.db)
-	next.keys, next.versions, next.usage = a.batch.editedKeys(), a.versions.versions, a.batch.usage
-	next.timesLeft = next.timesLeft.after(&a.batch, a.done, entry.TimesLeft)
-	// ROOT and the queue change in one step, so whoever holds queue.mu finds a transaction in exactly one of them. ROOT comes first,
-	// because a writer that is woken reads it at once.
-	s.queue.mu.Lock()
-	s.publish(next, a.done...)
-	for range a.kept {
-		s.queue.popLocked(nil)
-	}
-	if own := s.queue.proposedRecords; own != nil && own.term == e.Term && len(entry.TimesLeft) > 0 {
-		endRecords(&s.queue.proposedRecords, nil)
-	}
-	s.queue.mu.Unlock()
+
+	s.queue.commit(&entry, e.Term, a.kept, func() { s.publish(next, a.done...) })
 	if entry.Compact > 0 {
-		s.compacted(next.log.floor)
+		s.queue.compacted(next.log.floor)
 	}
 	for _, t := range a.refused {
 		s.refuse(t, e.Term)
@@ -149,15 +114,27 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 
 // applying is the state of applying one entry.
 type applying struct {
-	store   *MemoryStore
-	next    *root
-	batch   batch
+	store *MemoryStore
+	entry *holdfast.Entry
+	next  *root
+
+	batch    batch
+	versions versionEditor
+
 	done    []*logEntry
 	kept    int // how many of done came from this member's queue
 	refused []*holdfast.Transaction
+}
 
-	versions versionEditor
-	limits   *holdfast.VersionLimits // may be nil if the entry has no transactions
+func (s *MemoryStore) beginApplying(next *root, entry *holdfast.Entry, transactions []*holdfast.Transaction) applying {
+	// Packing comes first, so that the new revisions are not packed before watchers have seen them.
+	next.log.pack(s.opts.UnpackedLogBytes, &s.packer)
+
+	changes := 0
+	for _, t := range transactions {
+		changes += len(t.Changes)
+	}
+	return applying{store: s, entry: entry, next: next, batch: next.newBatch(changes), versions: next.versions.editor()}
 }
 
 // apply brings next to the state after a transaction that fits. data is its encoding.
@@ -169,25 +146,58 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 	} else {
 		e = entryOf(t, len(data))
 	}
+
+	// The batch has the records, their keys and their usage.
 	e.changes = make([]change, len(t.Changes))
 	for i := range t.Changes {
 		var err error
-		if e.changes[i], err = a.batch.apply((*StoreAction)(&t.Changes[i]), t.Revision); err != nil {
+		if e.changes[i], err = (*StoreAction)(&t.Changes[i]).apply(&a.batch, t.Revision); err != nil {
 			return err
 		}
-		a.versions.follow(e.changes[i], t, t.Changes[i].Purge, a.limits)
 	}
 	e.hash = chain(a.next.hash, data)
+
+	// The other parts follow the same changes, one after another.
+	a.versions.followAll(e, t, a.entry.Versions)
+	a.next.log.push(e)
+	a.next.requests.remember(e.record(), a.store.opts.MaxRequests)
+
 	a.next.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
 	a.next.hash, a.next.format = e.hash, max(a.next.format, t.Format)
 	a.next.followed = cmp.Or(t.Followed, a.next.followed) // it goes back if the swarm was restored
-	a.next.log.push(e)
-	if record := e.record(); record != nil {
-		a.next.requests.push(record, a.store.opts.MaxRequests)
-	}
 	a.done = append(a.done, e)
 	return nil
 }
+
+// finish applies the limits of the history, and then gives next the new state of each part.
+func (a *applying) finish() (err error) {
+	next, opts := a.next, &a.store.opts
+	if limits := a.entry.Versions; limits != nil { // an entry without transactions may have none
+		a.versions.trim(limits, next.format >= FormatResources, next.at, a.exists)
+	}
+	untrimmed := next.log
+	next.log.trim(min(a.entry.Compact, next.revision), opts.MaxLog, opts.MaxLogBytes)
+	a.batch.forget(&untrimmed, next.log.floor)
+
+	before := next.db
+	if next.db, err = a.batch.commit(); err != nil {
+		return err
+	}
+	next.directories = next.directories.after(before, next.db, len(tables), a.batch.tables())
+	next.keys = a.batch.editedKeys()
+	next.usage = a.batch.usage
+	next.versions = a.versions.result()
+	next.timesLeft = next.timesLeft.after(a.done, a.entry.TimesLeft, a.resource)
+	return nil
+}
+
+// exists reports whether there is an object after the changes so far.
+func (a *applying) exists(kind holdfast.Kind, id string) bool {
+	return a.batch.get(tableOf(kind).objects, id).exists()
+}
+
+// resource returns a resource as it is after the changes so far.
+func (a *applying) resource(id string) record { return a.batch.get(Resources.objects, id) }
 
 // waiting returns the next transaction in this member's queue if it is t, or else nil.
 func (a *applying) waiting(t *holdfast.Transaction) *pending {
@@ -206,13 +216,8 @@ func (a *applying) fits(t *holdfast.Transaction, term uint64) bool {
 
 // refuse drops a transaction that does not fit. Every member does the same.
 func (s *MemoryStore) refuse(t *holdfast.Transaction, term uint64) {
-	s.queue.mu.Lock()
-	if s.queue.firstLocked(t.ID) != nil {
-		s.queue.popLocked(errNotLeading("the write was based on a state that was not committed"))
-	}
-	own := s.queue.leadsLocked(term)
-	s.queue.mu.Unlock()
-	if !own {
+	s.queue.drop(t.ID)
+	if !s.queue.leads(term) {
 		return
 	}
 	s.mu.Lock()
@@ -221,9 +226,7 @@ func (s *MemoryStore) refuse(t *holdfast.Transaction, term uint64) {
 		return
 	}
 	// This leader made the transaction in this term, so this is a bug.
-	s.queue.mu.Lock()
-	s.queue.refusedOwn++
-	s.queue.mu.Unlock()
+	s.queue.countRefusedOwn()
 	s.resetHead(term, errUnknown("the leader refused its own transaction", nil))
 }
 

@@ -26,11 +26,12 @@ type block struct {
 	entries []byte   // compressed: the entries without their objects; see appendEntry
 	objects []byte   // compressed: the objects before and after each change, one after another
 	shared  [][]byte // in place of objects, if they are not compressed
+	tables  []*tree  // of the changes, which refer to them by their position here
 
 	// The summary lets a reader skip the block without unpacking it.
-	kinds    KindSet
-	replaced KindSet // of the objects that were changed or removed
-	oldest   uint64  // lowest version of these objects before their change
+	kinds    kindMask
+	replaced kindMask // of the objects that were changed or removed
+	oldest   uint64   // lowest version of these objects before their change
 	removes  bool
 	seed     maphash.Seed
 	ids      []uint32 // hashes of the IDs of all changed objects, sorted
@@ -46,7 +47,7 @@ func (b *block) hash(id string) uint32 { return uint32(maphash.String(b.seed, id
 
 // mayChange returns false if no entry changes an object.
 func (b *block) mayChange(key objectKey) bool {
-	if !b.kinds.Has(key.kind) {
+	if !b.kinds.has(key.kind) {
 		return false
 	}
 	_, found := slices.BinarySearch(b.ids, b.hash(key.id))
@@ -70,7 +71,6 @@ func (p *packer) pack(entries []*logEntry) *block {
 	p.plain, p.oldBytes = p.plain[:0], 0
 	b.ids = make([]uint32, 0, b.changes)
 	for i, e := range entries {
-		b.stamps[i], p.plain = e.stamp(), appendEntry(p.plain, e)
 		for j := range e.changes {
 			c := &e.changes[j]
 			b.summarize(c)
@@ -81,6 +81,7 @@ func (p *packer) pack(entries []*logEntry) *block {
 				p.objects = append(p.objects, c.now.data)
 			}
 		}
+		b.stamps[i], p.plain = e.stamp(), b.appendEntry(p.plain, e)
 	}
 	slices.Sort(b.ids)
 	b.ids = slices.Compact(b.ids)
@@ -131,7 +132,10 @@ func (p *packer) shrink() {
 }
 
 func (b *block) summarize(c *change) {
-	kind := bit(c.table.Kind())
+	kind := bit(c.table.kind.Number)
+	if b.kinds&kind == 0 {
+		b.tables = append(b.tables, c.table)
+	}
 	b.kinds |= kind
 	b.ids = append(b.ids, b.hash(c.key().id))
 	b.removes = b.removes || !c.now.exists()
@@ -142,7 +146,7 @@ func (b *block) summarize(c *change) {
 }
 
 // appendEntry encodes an entry, without its objects and without what its stamp has. blockReader.entry is its inverse.
-func appendEntry(to []byte, e *logEntry) []byte {
+func (b *block) appendEntry(to []byte, e *logEntry) []byte {
 	number := func(n uint64) { to = binary.AppendUvarint(to, n) }
 	length := func(n int) { number(uint64(n)) } //nolint:gosec // not negative
 	number(e.term)
@@ -156,7 +160,7 @@ func appendEntry(to []byte, e *logEntry) []byte {
 	for i := range e.changes {
 		c := &e.changes[i]
 		id := c.key().id
-		length(c.table.position)
+		length(slices.Index(b.tables, c.table))
 		length(len(c.old.data))
 		length(len(c.now.data))
 		number(c.old.version)
@@ -173,7 +177,9 @@ func (b *block) unpack() []*logEntry {
 	if cached := b.cached.Value(); cached != nil {
 		return *cached
 	}
-	r := blockReader{rest: decompress(b.entries), objects: decompress(b.objects), shared: b.shared, changes: make([]change, b.changes)}
+	r := blockReader{
+		rest: decompress(b.entries), objects: decompress(b.objects), shared: b.shared, changes: make([]change, b.changes), tables: b.tables,
+	}
 	entries, all, times := make([]*logEntry, len(b.stamps)), make([]logEntry, len(b.stamps)), make([]types.Timestamp, len(b.stamps))
 	for i, s := range b.stamps {
 		e := &all[i]
@@ -205,6 +211,7 @@ type blockReader struct {
 	objects []byte
 	shared  [][]byte
 	changes []change
+	tables  []*tree
 }
 
 func (r *blockReader) entry(e *logEntry) {
@@ -217,7 +224,7 @@ func (r *blockReader) entry(e *logEntry) {
 	e.hash, e.changes = cut(&r.rest, hash), cut(&r.changes, changes)
 	for i := range e.changes {
 		c := &e.changes[i]
-		c.table = tables[r.length()]
+		c.table = r.tables[r.length()]
 		c.old.data, c.now.data, c.old.version = r.object(), r.object(), r.number()
 		id := string(cut(&r.rest, r.length()))
 		if c.old.exists() {

@@ -11,8 +11,11 @@ type budget string
 const maxBudgets = 8
 
 func budgetOf(v *holdfast.StoredVersion) budget {
-	t := tableOf(v.Kind)
-	return budget(string(rune(t.position)) + t.resourceKind(v.Object))
+	kind := string(rune(v.Kind)) // sorts like the number
+	if v.Kind == holdfast.Kind_KIND_RESOURCE {
+		return budget(kind + kindOfResource(v.Object))
+	}
+	return budget(kind)
 }
 
 // keys returns the beginning of the keys that order a budget's versions by age.

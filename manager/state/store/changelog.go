@@ -5,7 +5,9 @@ import (
 	"iter"
 	"slices"
 	"sort"
+	"time"
 
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 )
 
@@ -139,10 +141,57 @@ func (l *changeLog) stamp(revision uint64) stamp {
 	return b.stamps[revision-b.first]
 }
 
-// blockFilter reports whether a reader must unpack a block. It looks only at the summary of the block.
+// lastChangeTo returns the last revision that changed an object of a kind, or a later one if that cannot be told without unpacking.
+func (l *changeLog) lastChangeTo(kind holdfast.Kind) uint64 {
+	for _, e := range slices.Backward(l.tail) {
+		if e.changedKinds().has(kind) {
+			return e.revision
+		}
+	}
+	for _, b := range slices.Backward(l.blocks) {
+		if b.kinds.has(kind) {
+			return b.last()
+		}
+	}
+	return l.floor
+}
+
+// blockFilter says what a reader looks for, so that it can skip packed entries by their summary. It may still get other entries.
 type blockFilter func(*block) bool
 
+// allBlocks is the filter that skips nothing.
 func allBlocks(*block) bool { return true }
+
+// removing is the filter for the entries that remove an object.
+func removing(b *block) bool { return b.removes }
+
+// changingKinds returns the filter for the entries that change objects of some kinds.
+func changingKinds(kinds kindMask) blockFilter {
+	return func(b *block) bool { return b.kinds&kinds != 0 }
+}
+
+// changingObject returns the filter for the entries that change an object.
+func changingObject(key objectKey) blockFilter {
+	return func(b *block) bool { return b.mayChange(key) }
+}
+
+// replacing returns the filter for the entries that change or remove an object of a kind, in a version that existed at a revision.
+func replacing(kind holdfast.Kind, revision uint64) blockFilter {
+	return func(b *block) bool { return b.replaced.has(kind) && b.oldest <= revision }
+}
+
+// changesOf yields the changes to a table after one revision, up to and including another, oldest first.
+func (l *changeLog) changesOf(t *tree, after, upTo uint64) iter.Seq[*change] {
+	return func(yield func(*change) bool) {
+		for e := range l.forward(after, upTo, changingKinds(bit(t.kind.Number))) {
+			for i := range e.changes {
+				if c := &e.changes[i]; c.table == t && !yield(c) {
+					return
+				}
+			}
+		}
+	}
+}
 
 // forward yields the entries after one revision, up to and including another, oldest first. It skips those that are not in the log,
 // and those in blocks that are not wanted.
@@ -212,12 +261,35 @@ func yieldBackward(entries []*logEntry, yield func(*logEntry) bool) bool {
 
 // DropDecoded frees the decoded objects of the newest revisions, which the store keeps for watchers and writers. Call it when the store
 // is at rest. It changes no result: whoever needs such an object afterwards decodes it again.
-func (s *MemoryStore) DropDecoded() {
-	log := &s.root.Load().log
-	for _, e := range log.tail[len(log.tail)-log.recent:] {
+func (s *MemoryStore) DropDecoded() { s.root.Load().log.dropDecoded() }
+
+// dropDecoded frees the decoded objects of the newest revisions. Any goroutine may call it.
+func (l *changeLog) dropDecoded() {
+	for _, e := range l.tail[len(l.tail)-l.recent:] {
 		e.recent.Store(nil)
 	}
 }
+
+// logAfter returns an empty log that begins after a revision.
+func logAfter(floor uint64) changeLog { return changeLog{floor: floor} }
+
+// detach gives the log arrays of its own to append to.
+func (l *changeLog) detach() { l.blocks, l.tail = slices.Clip(l.blocks), slices.Clip(l.tail) }
+
+// Floor returns the oldest revision whose state can be read. The log has the changes of the revisions after it.
+func (l *changeLog) Floor() uint64 { return l.floor }
+
+// Count returns the number of revisions in the log.
+func (l *changeLog) Count() int { return l.count }
+
+// Packed returns the number of revisions that are packed.
+func (l *changeLog) Packed() int { return l.count - len(l.tail) }
+
+// Bytes returns the encoded size of the transactions in the log.
+func (l *changeLog) Bytes() int { return l.bytes }
+
+// timeOf returns the time of a revision that is in the log. It unpacks nothing.
+func (l *changeLog) timeOf(revision uint64) time.Time { return l.stamp(revision).time() }
 
 // check returns an error if a revision cannot be read.
 func (r *root) check(revision uint64) error { return r.log.check(revision, r.revision) }

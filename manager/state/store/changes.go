@@ -38,14 +38,14 @@ func (s *MemoryStore) Changes(after uint64, most int) ([]Revision, error) {
 		if e == nil {
 			return nil, fmt.Errorf("change log has no revision %d", at)
 		}
-		out = append(out, e.public())
+		out = append(out, revisionOf(e))
 	}
 	return out, nil
 }
 
-func (e *logEntry) public() Revision {
+func revisionOf(e *logEntry) Revision {
 	return Revision{
-		Revision: e.revision, Term: e.term, TxnID: e.bytes(partTxnID), At: e.time(), Request: e.request(),
+		Revision: e.revision, Term: e.term, TxnID: []byte(e.id()), At: e.time(), Request: e.request(),
 		Changes: e.decoded(), Hash: e.hash,
 	}
 }
@@ -107,7 +107,7 @@ func (t *AnyTable) ChangedSince(tx ReadTx, revision uint64) (ids []string, ok bo
 		add(c.key().id)
 	}
 	if head, writes := tx.(*Tx); writes {
-		for id := range head.ahead.objects[t.Kind()] {
+		for id := range head.ahead.ofKind(t.Kind()) {
 			add(id)
 		}
 	}
@@ -125,15 +125,15 @@ func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all it
 	resourceKind = strings.ToLower(resourceKind)
 	return func(yield func(state.Object) bool) {
 		visit := func(r record) bool {
-			isWanted := r.exists() && (resourceKind == "" || t.resourceKind(r.data) == resourceKind)
-			return !isWanted || yield(t.decode(r))
+			isWanted := r.exists() && (resourceKind == "" || t.objects.resourceKind(r.data) == resourceKind)
+			return !isWanted || yield(t.objects.decode(r))
 		}
 		for c := range log.changesOf(t, revision) {
 			if !visit(c.old) || !visit(c.now) {
 				return
 			}
 		}
-		for id, n := range tx.ahead.objects[t.Kind()] {
+		for id, n := range tx.ahead.ofKind(t.Kind()) {
 			if !visit(t.objects.get(tx.txn, id)) || !visit(record{id: id, data: n.data}) {
 				return
 			}
@@ -145,11 +145,11 @@ func (t *AnyTable) Touched(tx *Tx, revision uint64, resourceKind string) (all it
 // with the revision of that change. It decodes only those resources for whose kind, in lower case, isWanted returns true.
 func (l Log) Touched(t *AnyTable, after uint64, isWanted func(resourceKind string) bool) iter.Seq2[uint64, state.Object] {
 	return func(yield func(uint64, state.Object) bool) {
-		for e := range l.entries(after, func(b *block) bool { return b.kinds.Has(t.Kind()) }) {
+		for e := range l.entries(after, changingKinds(bit(t.Kind()))) {
 			for i := range e.changes {
 				c := &e.changes[i]
 				for _, r := range [...]record{c.old, c.now} {
-					if c.table == t && r.exists() && isWanted(t.resourceKind(r.data)) && !yield(e.revision, t.decode(r)) {
+					if c.table == t.objects && r.exists() && isWanted(t.objects.resourceKind(r.data)) && !yield(e.revision, t.objects.decode(r)) {
 						return
 					}
 				}
@@ -160,13 +160,5 @@ func (l Log) Touched(t *AnyTable, after uint64, isWanted func(resourceKind strin
 
 // changesOf yields the changes to a table after a revision, oldest first.
 func (l Log) changesOf(t *AnyTable, after uint64) iter.Seq[*change] {
-	return func(yield func(*change) bool) {
-		for e := range l.entries(after, func(b *block) bool { return b.kinds.Has(t.Kind()) }) {
-			for i := range e.changes {
-				if c := &e.changes[i]; c.table == t && !yield(c) {
-					return
-				}
-			}
-		}
-	}
+	return l.root.log.changesOf(t.objects, after, l.revision)
 }

@@ -69,7 +69,7 @@ func (t *AnyTable) Backdate(tx *Tx, id string) error {
 func (l Log) Latest() time.Time {
 	latest := l.root.at
 	for revision := l.Floor() + 1; revision <= l.revision; revision++ {
-		if at := l.root.log.stamp(revision).time(); at.After(latest) {
+		if at := l.root.log.timeOf(revision); at.After(latest) {
 			latest = at
 		}
 	}
@@ -78,11 +78,11 @@ func (l Log) Latest() time.Time {
 
 // ages returns a function for the age of each revision, which must be asked in ascending order. A revision with a time in the future
 // is as old as the next one with a possible time. Otherwise it would keep itself and all later ones from being compacted.
-func (l *changeLog) ages(now time.Time) func(revision uint64) time.Duration {
+func (l *changeLog) ages(now time.Time, maxSkew time.Duration) func(revision uint64) time.Duration {
 	next := uint64(0)
 	return func(revision uint64) time.Duration {
 		for next = max(next, revision); next <= l.last(); next++ {
-			if at := l.stamp(next).time(); !IsFuture(at, now) {
+			if at := l.stamp(next).time(); at.Sub(now) <= maxSkew {
 				return now.Sub(at)
 			}
 		}

@@ -51,6 +51,7 @@ func (s *MemoryStore) Compact(ctx context.Context, revision uint64) (floor uint6
 	}
 }
 
+// errCompaction returns the error of a compaction that may still be applied.
 func errCompaction(why string, cause error) error {
 	return &errkind.Error{
 		Kind: errkind.UnknownOutcome, Msg: "the history may not be compacted yet: " + why, Err: cause,
@@ -92,11 +93,11 @@ func (q *queue) endCompaction(err error) {
 }
 
 // compacted completes the current compaction if the floor has reached its revision.
-func (s *MemoryStore) compacted(floor uint64) {
-	s.queue.mu.Lock()
-	defer s.queue.mu.Unlock()
-	if s.queue.compact != nil && s.queue.compact.revision <= floor {
-		s.queue.endCompaction(nil)
+func (q *queue) compacted(floor uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.compact != nil && q.compact.revision <= floor {
+		q.endCompaction(nil)
 	}
 }
 
@@ -108,8 +109,16 @@ type Retention struct {
 	Age       time.Duration
 }
 
+// retention says how much history to keep. A zero field sets no limit.
+type retention struct {
+	Revisions int
+	Recent    time.Duration // revisions that are younger stay, even if there are too many
+	Bytes     int           // of changes
+	Age       time.Duration
+}
+
 // exceeded reports whether a log is more than 5% over the limit for its length or size.
-func (r Retention) exceeded(log *changeLog) bool {
+func (r retention) exceeded(log *changeLog) bool {
 	over := func(n, limit int) bool { return limit > 0 && n > limit+limit/20 }
 	if over(log.bytes, r.Bytes) || !over(log.count, r.Revisions) {
 		return over(log.bytes, r.Bytes)
@@ -120,17 +129,22 @@ func (r Retention) exceeded(log *changeLog) bool {
 // Excess returns the revision up to which the history must be compacted to fit the limits, or 0. It tolerates an excess
 // of 5%, so that a full log is not compacted after every write.
 func (s *MemoryStore) Excess(keep Retention, now time.Time) uint64 {
-	log := &s.root.Load().log
-	ageOf := log.ages(now)
-	old := func(revision uint64, age time.Duration) bool { return keep.Age > 0 && ageOf(revision) > age }
-	if log.count == 0 || !keep.exceeded(log) && !old(log.floor+1, keep.Age+keep.Age/20) {
+	return retention(keep).excess(&s.root.Load().log, now, MaxSkew)
+}
+
+// excess returns the revision up to which a log must be compacted to fit the limits, or 0. It tolerates an excess of 5%. The time of a
+// revision counts as wrong if it is more than maxSkew after now.
+func (r retention) excess(log *changeLog, now time.Time, maxSkew time.Duration) uint64 {
+	ageOf := log.ages(now, maxSkew)
+	old := func(revision uint64, age time.Duration) bool { return r.Age > 0 && ageOf(revision) > age }
+	if log.count == 0 || !r.exceeded(log) && !old(log.floor+1, r.Age+r.Age/20) {
 		return 0
 	}
 	// Find the first entry to keep: those before it are too many, too large or too old. All may be too old, or the last one too large.
 	first := log.floor + 1
 	for count, bytes := log.count, log.bytes; count > 0; count-- {
-		few := keep.Revisions == 0 || count <= keep.Revisions || ageOf(first) < keep.Recent
-		if few && (keep.Bytes == 0 || bytes <= keep.Bytes) && !old(first, keep.Age) {
+		few := r.Revisions == 0 || count <= r.Revisions || ageOf(first) < r.Recent
+		if few && (r.Bytes == 0 || bytes <= r.Bytes) && !old(first, r.Age) {
 			break
 		}
 		bytes -= int(log.stamp(first).size)

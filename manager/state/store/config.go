@@ -31,7 +31,7 @@ func ObjectStoreConfigs() (all []ObjectStoreConfig) {
 // register builds a table for each config.
 func register(configs []ObjectStoreConfig) (all []*AnyTable) {
 	for i, c := range configs {
-		t := &AnyTable{config: c, objects: tree{c.Table.Name}, position: i, derived: kindAndName(c.Kind.Number)}
+		t := &AnyTable{config: c, objects: newTree(c.Table.Name, c.Kind, c.New, i), derived: kindAndName(c.Kind.Number)}
 		for i := range c.Indexes {
 			if f := &c.Indexes[i]; !f.Scan && f.Name != kinds.FieldID {
 				t.kept = append(t.kept, f)

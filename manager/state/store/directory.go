@@ -1,6 +1,7 @@
 package store
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -22,18 +23,19 @@ type directory struct {
 	expected int64 // number of pages
 	searches atomic.Int64
 	pages    atomic.Pointer[[]*page]
-	cluster  atomic.Pointer[api.Cluster] // in the directory of clusters; see ClusterOf
+	cluster  atomic.Pointer[api.Cluster] // in the directory of clusters; see ClusterCache
 }
 
-// after returns the directories for the database that a batch has made of another.
-func (d directories) after(b *batch, next *memdb.MemDB) directories {
-	if d.db != b.db { // a snapshot has replaced the database
-		d.of = make([]*directory, len(tables))
+// after returns the directories for a database that was made of another by changing some tables. count is the number of all tables.
+func (d directories) after(before, next *memdb.MemDB, count int, changed iter.Seq[*tree]) directories {
+	if d.db != before { // a snapshot has replaced the database
+		d.of = make([]*directory, count)
 	} else if next == d.db {
 		return d
 	}
+
 	d.db, d.txn, d.of = next, next.Txn(false), slices.Clone(d.of)
-	for t := range b.pages { // it has read a page of each table that it has changed
+	for t := range changed {
 		d.of[t.position] = d.of[t.position].successor()
 	}
 	for i, one := range d.of {
@@ -57,19 +59,27 @@ func (d *directory) successor() *directory {
 
 // pageOf returns the page of a view's root that an ID belongs to.
 func (t *AnyTable) pageOf(v view, id string) *page {
-	if v.root.directories.db != v.root.db {
-		return t.objects.pageOf(v.txn, id)
+	return v.root.directories.pageOf(v.root.db, v.txn, t.objects, id)
+}
+
+// pageOf returns the page of a database that an ID belongs to. txn reads that database.
+func (d *directories) pageOf(db *memdb.MemDB, txn *memdb.Txn, t *tree, id string) *page {
+	if d.db != db {
+		return t.pageOf(txn, id)
 	}
+
 	const pagesPerSearch, least = 8, 8 // listing so many pages takes as long as a search
-	d := v.root.directories.of[t.position]
-	pages := d.pages.Load()
+	one := d.of[t.position]
+	pages := one.pages.Load()
 	if pages == nil {
-		if d.searches.Add(1) != least+d.expected/pagesPerSearch {
-			return t.objects.pageOf(v.txn, id)
+		isWorthListing := one.searches.Add(1) == least+one.expected/pagesPerSearch
+		if !isWorthListing {
+			return t.pageOf(txn, id)
 		}
-		pages = new(slices.Collect(t.objects.pages(v.txn, "")))
-		d.pages.Store(pages)
+		pages = new(slices.Collect(t.pages(txn, "")))
+		one.pages.Store(pages)
 	}
+
 	at, _ := slices.BinarySearchFunc(*pages, id, func(p *page, id string) int { return strings.Compare(p.high, id) })
 	if at == len(*pages) {
 		return &page{high: lastPage}
@@ -78,46 +88,58 @@ func (t *AnyTable) pageOf(v view, id string) *page {
 }
 
 // reader returns a transaction that reads the root's objects.
-func (r *root) reader() *memdb.Txn {
-	if r.directories.db == r.db {
-		return r.directories.txn
+func (r *root) reader() *memdb.Txn { return r.directories.reader(r.db) }
+
+// reader returns a transaction that reads a database.
+func (d *directories) reader(db *memdb.MemDB) *memdb.Txn {
+	if d.db == db {
+		return d.txn
 	}
-	return r.db.Txn(false)
+	return db.Txn(false)
+}
+
+// clusterCache returns the place for the decoded cluster object of a database, which is empty again after each change to the table of
+// clusters. It returns nil if the directories describe another database.
+func (d *directories) clusterCache(db *memdb.MemDB, clusters *tree) *atomic.Pointer[api.Cluster] {
+	if d.db != db {
+		return nil
+	}
+	return &d.of[clusters.position].cluster
 }
 
 // ClusterOf returns the cluster object of a view, or nil if there is none. Every call asks for it, so it is neither searched for nor
 // decoded again until it has changed.
 func ClusterOf(tx ReadTx) *api.Cluster {
-	d := clusterDirectory(tx)
-	if d != nil && d.cluster.Load() != nil {
-		return d.cluster.Load()
+	cache := cachedCluster(tx)
+	if cache != nil && cache.Load() != nil {
+		return cache.Load()
 	}
-	return findCluster(tx, d)
+	return findCluster(tx, cache)
 }
 
-func findCluster(tx ReadTx, remember *directory) *api.Cluster {
+func findCluster(tx ReadTx, remember *atomic.Pointer[api.Cluster]) *api.Cluster {
 	for o := range Clusters.find(tx, All()) {
 		if remember != nil {
-			remember.cluster.Store(as[*api.Cluster](o))
+			remember.Store(as[*api.Cluster](o))
 		}
 		return as[*api.Cluster](o)
 	}
 	return nil
 }
 
-// clusterDirectory returns the directory of clusters in a view's root, or nil if the view may have another cluster object than its root.
-func clusterDirectory(tx ReadTx) *directory {
+// cachedCluster returns the place for the cluster object of a view's root, or nil if the view may have another one than its root.
+func cachedCluster(tx ReadTx) *atomic.Pointer[api.Cluster] {
 	var r *root
 	switch tx := tx.(type) {
 	case readTx:
 		r = tx.root
 	case *Tx:
-		if len(tx.ahead.objects[Clusters.Kind()]) == 0 {
+		if len(tx.ahead.ofKind(Clusters.Kind())) == 0 {
 			r = tx.root
 		}
 	}
-	if r == nil || r.directories.db != r.db {
+	if r == nil {
 		return nil
 	}
-	return r.directories.of[Clusters.position]
+	return r.directories.clusterCache(r.db, Clusters.objects)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 )
 
@@ -33,7 +34,24 @@ func entryOf(t *holdfast.Transaction, size int) *logEntry {
 	}
 }
 
-func (e *logEntry) time() time.Time { return Time(e.at) }
+// proposedEntry returns the entry of a transaction that is about to be proposed. It has its changes only in the decoded form, and no size.
+func proposedEntry(txnID []byte, after position, term uint64, at *types.Timestamp, r state.Request, changes []state.Change) *logEntry {
+	e := &logEntry{revision: after.revision + 1, term: term, at: at, provenance: newProvenance(txnID, after.txnID, r)}
+	e.recent.Store(&changes)
+	return e
+}
+
+// isDecoded reports whether the entry has its objects decoded at the moment.
+func (e *logEntry) isDecoded() bool { return e.recent.Load() != nil }
+
+// id returns the ID of the transaction. It does not allocate.
+func (e *logEntry) id() string { return e.part(partTxnID) }
+
+// requestID returns the ID of the request, or "". It does not allocate.
+func (e *logEntry) requestID() string { return e.part(partRequestID) }
+
+// time returns the time of the transaction.
+func (e *logEntry) time() time.Time { return timeOfStamp(e.at) }
 
 // stamp is what the limits of the history need to know of a revision.
 type stamp struct {
@@ -66,20 +84,21 @@ func (e *logEntry) position() position {
 
 // change is what a revision did to one object. Its records share their memory with the state.
 type change struct {
-	table    *AnyTable
+	table    *tree
 	old, now record
 }
 
+// key identifies the object.
 func (c *change) key() objectKey {
 	if c.now.exists() {
-		return objectKey{c.table.config.Kind.Number, c.now.id}
+		return objectKey{c.table.kind.Number, c.now.id}
 	}
-	return objectKey{c.table.config.Kind.Number, c.old.id}
+	return objectKey{c.table.kind.Number, c.old.id}
 }
 
 // decode returns the change with the objects.
 func (c change) decode() state.Change {
-	d := state.Change{Kind: c.table.config.Kind.Number}
+	d := state.Change{Kind: c.table.kind.Number}
 	if c.old.exists() {
 		d.Old = c.table.decode(c.old)
 	}
@@ -109,9 +128,8 @@ func (e *logEntry) decoded() []state.Change {
 
 // values returns the values in an index that the object of a change had before it, and has after it. They may repeat. It decodes the
 // objects only if the index needs that.
-func (e *logEntry) values(change int, index string) (values []string) {
+func (e *logEntry) values(change int, x *kinds.Field[kinds.Object]) (values []string) {
 	c := &e.changes[change]
-	x := c.table.index(index)
 	if x == nil {
 		return nil
 	}
@@ -168,6 +186,7 @@ func (e *logEntry) decodedChange(key objectKey) (c state.Change, ok bool) {
 	return e.changes[i].decode(), true
 }
 
+// ids returns the IDs of the changed objects, in the order of the changes.
 func (e *logEntry) ids() []string {
 	var ids []string
 	if recent := e.recent.Load(); recent != nil { // the entry may not be applied yet

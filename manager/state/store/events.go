@@ -38,7 +38,7 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 	s.events.growth.check(&published.log)
 	var events []any
 	for _, e := range entries {
-		if s.events.wanted(e.changes) {
+		if s.events.wanted(e) {
 			for _, c := range e.decoded() {
 				events = append(events, state.EventChange{Revision: e.revision, Change: c})
 			}
@@ -50,11 +50,11 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 }
 
 // wanted reports whether anybody watches one of the changed kinds. Other changes are not put into the queue.
-func (p *publisher) wanted(changes []change) bool {
+func (p *publisher) wanted(e *logEntry) bool {
 	if len(p.watching) == 0 {
 		return false
 	}
-	kinds := kindsOf(changes)
+	kinds := KindSet(e.changedKinds())
 	for i := 0; i < len(p.watching); {
 		switch w := p.watching[i]; {
 		case w.kinds&kinds == 0:

@@ -15,12 +15,12 @@ func HoldPublishing(s *MemoryStore) (release func()) {
 	return s.events.mu.Unlock
 }
 
-// Settling reports whether somebody holds the lock of the queue.
+// Settling reports whether somebody holds the write lock, which Restore takes once it has read the snapshot.
 func Settling(s *MemoryStore) bool {
-	if !s.queue.mu.TryLock() {
+	if !s.mu.TryLock() {
 		return true
 	}
-	s.queue.mu.Unlock()
+	s.mu.Unlock()
 	return false
 }
 
@@ -33,7 +33,7 @@ func Publisher(s *MemoryStore) func() {
 
 // Parts returns the name and the generation that are found in an encoded object.
 func Parts(t *AnyTable, data []byte) (name string, generationOf uint64) {
-	return string(t.name(data)), generation(data)
+	return string(t.objects.name(data)), generation(data)
 }
 
 // UnpackedBytes returns the size of the distinct old objects that some past views and entries keep in memory.

@@ -21,7 +21,7 @@ func (s *MemoryStore) Growth(keep Retention) <-chan struct{} {
 }
 
 func (g *growth) check(log *changeLog) {
-	if g.over != nil && g.keep.exceeded(log) {
+	if g.over != nil && retention(g.keep).exceeded(log) {
 		g.wake()
 	}
 }

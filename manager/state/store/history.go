@@ -48,7 +48,7 @@ func (p *pastTx) get(t *AnyTable, id string, r record) (o state.Object, other bo
 		return nil, true
 	}
 	key := objectKey{t.Kind(), id}
-	for e := range p.root.log.forward(p.revision, p.root.revision, func(b *block) bool { return b.mayChange(key) }) {
+	for e := range p.root.log.forward(p.revision, p.root.revision, changingObject(key)) {
 		if i := e.of(key); i >= 0 {
 			r = e.changes[i].old
 			break
@@ -68,8 +68,7 @@ func (p *pastTx) replaced(t *AnyTable) []*logEntry {
 	if known {
 		return found
 	}
-	mayReplace := func(b *block) bool { return b.replaced.Has(t.Kind()) && b.oldest <= p.revision }
-	for e := range p.root.log.forward(p.revision, p.root.revision, mayReplace) {
+	for e := range p.root.log.forward(p.revision, p.root.revision, replacing(t.Kind(), p.revision)) {
 		for i := range e.changes {
 			if p.shows(t, &e.changes[i]) {
 				found = append(found, e)
@@ -83,7 +82,7 @@ func (p *pastTx) replaced(t *AnyTable) []*logEntry {
 
 // shows reports whether the view has an object of a table as it was before a later change.
 func (p *pastTx) shows(t *AnyTable, c *change) bool {
-	return c.table == t && c.old.exists() && c.old.version <= p.revision
+	return c.table == t.objects && c.old.exists() && c.old.version <= p.revision
 }
 
 // matching implements overlay.
@@ -127,7 +126,7 @@ func (r *root) changesTo(t *AnyTable, id string) iter.Seq2[*logEntry, change] {
 
 // removedBefore returns the last revision before next that removed an object, or 0 if the log has none.
 func (r *root) removedBefore(t *AnyTable, id string, next uint64) (last uint64) {
-	for key := range r.keys.from(t, removalsOf(id)) {
+	for key := range r.keys.from(t.objects, removalsOf(id)) {
 		if removedIn(key) >= next {
 			break
 		}

@@ -34,14 +34,14 @@ func (t *AnyTable) encodedHit(x *field, r record, value string, prefix bool) (h 
 	case x.Name == indexID:
 		h.value = r.id
 	case x == t.derived:
-		h.value = t.derivedValue(r)
+		h.value = t.objects.derivedValue(r)
 	case x.Name == kinds.FieldName && (t.config.Kind.UniqueNames || t.derived != nil): // name cannot read every kind
-		h.value = strings.ToLower(string(t.name(r.data)))
+		h.value = strings.ToLower(string(t.objects.name(r.data)))
 		if h.value == "" {
 			return h, false
 		}
 	default:
-		h.value, ok = match(x, t.decode(r), value, prefix)
+		h.value, ok = match(x, t.objects.decode(r), value, prefix)
 		return h, ok
 	}
 	return h, h.value == value || prefix && strings.HasPrefix(h.value, value)
@@ -51,7 +51,7 @@ func (h hit) decoded(t *AnyTable) state.Object {
 	if h.object != nil {
 		return h.object
 	}
-	return t.decode(record{id: h.id, data: h.data, version: h.version})
+	return t.objects.decode(record{id: h.id, data: h.data, version: h.version})
 }
 
 // compareHits compares two hits by their position in an index.

@@ -45,7 +45,7 @@ func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api
 // RefoundWith is like RefoundAs, for any changed objects.
 func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, objects ...state.Object) (_ state.Image, err error) {
 	next := s.root.Load().refounded(member, incarnation, incarnation)
-	b := newBatch(next, len(objects))
+	b := next.newBatch(len(objects))
 	for _, o := range objects {
 		t, version := TableOf(KindOf(o).Number), o.GetMeta().Version.Index
 		encoded, err := t.newer(o, version)
@@ -53,7 +53,7 @@ func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, obje
 			return nil, err
 		}
 		changed := state.Change{Kind: t.Kind(), Old: t.Get(s.Root(), o.GetID()), New: o}
-		if _, err := b.apply(new(t.storeAction(changed, encoded)), version); err != nil {
+		if _, err := new(t.storeAction(changed, encoded)).apply(&b, version); err != nil {
 			return nil, err
 		}
 	}
@@ -64,7 +64,7 @@ func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, obje
 
 func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *root {
 	next := *r
-	traces := newBatch(&next, 0)
+	traces := next.newBatch(0)
 	traces.forget(&r.log, r.revision)
 	next.keys = traces.editedKeys()
 	next.removed = slices.Clone(next.removed)
@@ -75,7 +75,7 @@ func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *ro
 	next.incarnation, next.revision = incarnation, revision
 	next.index++
 	next.term++
-	next.log, next.requests = changeLog{floor: next.revision}, requestTable{floor: next.revision}
+	next.log, next.requests = logAfter(next.revision), requestsAfter(next.revision)
 	next.timesLeft = timesLeft{} // renewals may have cleared them after this state
 	return &next
 }

@@ -46,15 +46,37 @@ func match(f *field, o state.Object, value string, prefix bool) (v string, ok bo
 // finds other values, needs a new Format.
 type indexes []keyset.Set
 
-func newIndexes() indexes { return make(indexes, len(tables)) }
+// newIndexes returns the empty indexes of a number of tables.
+func newIndexes(tables int) indexes { return make(indexes, tables) }
+
+// with returns the indexes after some edits, which are in the order of tables.
+func (x indexes) with(edits [][]keyset.Edit) indexes {
+	next := slices.Clone(x)
+	for i := range edits {
+		next[i] = next[i].With(edits[i])
+	}
+	return next
+}
+
+// fill adds keys to indexes that nobody reads yet.
+func (x indexes) fill(t *tree, keys []string) {
+	edits := make([]keyset.Edit, len(keys))
+	for i, key := range keys {
+		edits[i].Key = key
+	}
+	x[t.position] = x[t.position].With(edits)
+}
+
+// hasPrefix reports whether a table has a key that begins with a prefix.
+func (x indexes) hasPrefix(t *tree, prefix string) bool { return x[t.position].HasPrefix(prefix) }
 
 // from yields the keys of a table that begin with a prefix, in order. Each key is valid only until the next one is yielded.
-func (x indexes) from(t *AnyTable, prefix string) iter.Seq[[]byte] {
+func (x indexes) from(t *tree, prefix string) iter.Seq[[]byte] {
 	return x.within(t, prefix, prefix)
 }
 
 // within is like from, but leaves out the keys below first.
-func (x indexes) within(t *AnyTable, prefix, first string) iter.Seq[[]byte] {
+func (x indexes) within(t *tree, prefix, first string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for key := range x[t.position].From(first) {
 			if hasPrefix := len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix; !hasPrefix || !yield(key) {
@@ -68,15 +90,15 @@ func (x indexes) within(t *AnyTable, prefix, first string) iter.Seq[[]byte] {
 const afterAll = "\xff"
 
 // count returns the number of a table's keys that are at or above first, and below end.
-func (x indexes) count(t *AnyTable, first, end string) int { return x[t.position].Count(first, end) }
+func (x indexes) count(t *tree, first, end string) int { return x[t.position].Count(first, end) }
 
-// values returns an object's values in all indexes, as they are at the beginning of keys, in order. The object may be nil.
-func (t *AnyTable) values(o state.Object) []string {
+// valuesIn returns an object's values in some indexes, as they are at the beginning of keys, in order. The object may be nil.
+func valuesIn(fields []*kinds.Field[kinds.Object], o state.Object) []string {
 	if o == nil {
 		return nil
 	}
-	all := make([]string, 0, len(t.kept))
-	for at, x := range t.kept {
+	all := make([]string, 0, len(fields))
+	for at, x := range fields {
 		for _, v := range x.Values(o) {
 			all = append(all, indexValue(at, v))
 		}
@@ -111,6 +133,7 @@ func indexKey(value, id string) string { return value + "\x00" + id }
 // which is above the position of any field, and ends with the revision.
 const removedField = 0x7f
 
+// removalKey returns the key for the removal of an object in a revision.
 func removalKey(id string, revision uint64) string {
 	var number [8]byte
 	binary.BigEndian.PutUint64(number[:], revision)

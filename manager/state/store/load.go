@@ -11,7 +11,6 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
-	"holdfast/manager/state/store/internal/keyset"
 )
 
 // load reads a snapshot into a new root. It decodes no object.
@@ -20,11 +19,11 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &root{db: db, keys: newIndexes(), versions: newVersions(), tallies: &rootTallies{}}
+	next := &root{db: db, keys: newIndexes(len(tables)), versions: newVersions(), tallies: &rootTallies{}}
 	l := &loader{store: s, next: next, requests: map[string]uint64{}}
 	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*filler{}, map[*AnyTable]string{}
 	for _, t := range tables {
-		l.objects[t] = &filler{tree: t.objects, txn: l.txn}
+		l.objects[t] = t.objects.newFiller(l.txn)
 	}
 	defer l.txn.Abort() // does nothing after Commit
 	for {
@@ -105,8 +104,8 @@ func (l *loader) loadHeader(data []byte) error {
 	l.header = h
 	n := l.next
 	n.index, n.term, n.incarnation, n.removed, n.format = h.Index, h.Term, h.Incarnation, h.Removed, h.Format
-	n.log.floor, n.revision = h.Floor, h.Floor
-	n.requests.floor, n.followed = h.RequestsFloor, h.Followed
+	n.log, n.revision = logAfter(h.Floor), h.Floor
+	n.requests, n.followed = requestsAfter(h.RequestsFloor), h.Followed
 	for _, p := range h.Peers {
 		n.peers = append(n.peers, *p)
 	}
@@ -125,7 +124,7 @@ func (l *loader) loadObject(data []byte) error {
 	if !r.exists() {
 		return fmt.Errorf("%s %s has no content", t.Noun(), r.id)
 	}
-	if value := t.derivedValue(r); value != "" {
+	if value := t.objects.derivedValue(r); value != "" {
 		l.derived = append(l.derived, derivedKey(value, r.id))
 		l.next.usage.countEncoded(r, 1)
 	}
@@ -159,16 +158,8 @@ func (l *loader) loadKeys(data []byte) error {
 		}
 		l.last[t] = key
 	}
-	l.addKeys(t, k.Keys)
+	l.next.keys.fill(t.objects, k.Keys)
 	return nil
-}
-
-func (l *loader) addKeys(t *AnyTable, keys []string) {
-	edits := make([]keyset.Edit, len(keys))
-	for i, key := range keys {
-		edits[i].Key = key
-	}
-	l.next.keys[t.position] = l.next.keys[t.position].With(edits)
 }
 
 func (l *loader) loadLog(data []byte) error {
@@ -183,7 +174,7 @@ func (l *loader) loadLog(data []byte) error {
 		}
 		e := entryOf(r.Transaction, int(r.SizeBytes)) //nolint:gosec // at most a transaction's size
 		e.hash = r.Hash
-		n.revision, n.hash, n.txnID = e.revision, e.hash, e.bytes(partTxnID)
+		n.revision, n.hash, n.txnID = e.revision, e.hash, []byte(e.id())
 		l.entries = append(l.entries, e)
 	}
 	if len(l.entries) == 0 {
@@ -195,7 +186,7 @@ func (l *loader) loadLog(data []byte) error {
 		if err != nil {
 			return err
 		}
-		e.changes = append(e.changes, change{table: t, old: was})
+		e.changes = append(e.changes, change{table: t.objects, old: was})
 	}
 	return nil
 }
@@ -210,7 +201,7 @@ func (l *loader) loadVersion(data []byte) error {
 	if t == nil {
 		return fmt.Errorf("has a version of kind %d, which this version does not know", v.Kind)
 	}
-	key := versionsOf(v.Kind, v.ID) + ordered(v.Number)
+	key := versionKey(v)
 	if key <= l.version {
 		return fmt.Errorf("version %d of %s %s appears twice, or out of order", v.Number, t.Noun(), v.ID)
 	}
@@ -234,7 +225,7 @@ func (l *loader) loadRequest(data []byte) error {
 	}
 	l.requests[r.ID] = r.Revision
 	l.request = r.Revision
-	l.next.requests.push(r, math.MaxInt)
+	l.next.requests.remember(r, math.MaxInt)
 	return nil
 }
 
@@ -243,10 +234,7 @@ func (l *loader) loadTimeLeft(data []byte) error {
 	if err := r.Unmarshal(data); err != nil {
 		return err
 	}
-	if l.next.timesLeft.byID == nil {
-		l.next.timesLeft = l.next.timesLeft.clone()
-	}
-	l.next.timesLeft.set(r)
+	l.next.timesLeft.fill(r)
 	return nil
 }
 
@@ -268,12 +256,12 @@ func (l *loader) check() error {
 // end completes the objects and keys, and then the log.
 func (l *loader) end() error {
 	for _, t := range tables {
-		if err := l.objects[t].flush(lastPage); err != nil {
+		if err := l.objects[t].finish(); err != nil {
 			return err
 		}
 	}
 	l.txn.Commit()
-	l.addKeys(Resources.AnyTable, l.derived)
+	l.next.keys.fill(Resources.objects, l.derived)
 	if err := l.next.complete(l.entries); err != nil {
 		return err
 	}
@@ -296,10 +284,10 @@ func (r *root) complete(entries []*logEntry) error {
 			key := c.key()
 			now, ok := later[key]
 			if !ok {
-				now = c.table.objects.get(txn, key.id)
+				now = c.table.get(txn, key.id)
 			}
 			if !now.exists() && !c.old.exists() {
-				return fmt.Errorf("%s %s is missing, but revision %d wrote it", c.table.Noun(), key.id, e.revision)
+				return fmt.Errorf("%s %s is missing, but revision %d wrote it", c.table.kind.Noun, key.id, e.revision)
 			}
 			later[key], c.now = c.old, now
 		}

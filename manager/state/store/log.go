@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -81,7 +82,7 @@ func (l Log) Get(revision uint64) (r Revision, ok bool) {
 	if e == nil || revision > l.revision {
 		return Revision{}, false
 	}
-	return e.public(), true
+	return revisionOf(e), true
 }
 
 // Between yields the revisions after one, up to and including another, oldest first. It skips those that are not in the
@@ -89,7 +90,7 @@ func (l Log) Get(revision uint64) (r Revision, ok bool) {
 func (l Log) Between(after, upTo uint64) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for e := range l.root.log.forward(after, min(upTo, l.revision), allBlocks) {
-			if !yield(e.public()) {
+			if !yield(revisionOf(e)) {
 				return
 			}
 		}
@@ -106,11 +107,11 @@ func (l Log) NetChanges(kinds KindSet, after, upTo uint64) iter.Seq[state.Change
 	}
 	return func(yield func(state.Change) bool) {
 		found := map[objectKey]*net{}
-		for e := range l.root.log.forward(after, min(upTo, l.revision), func(b *block) bool { return b.kinds&kinds != 0 }) {
+		for e := range l.root.log.forward(after, min(upTo, l.revision), changingKinds(kindMask(kinds))) {
 			for _, c := range e.changes {
 				if n := found[c.key()]; n != nil {
 					n.now, n.last = c.now, e
-				} else if kinds.Has(c.table.Kind()) {
+				} else if kinds.Has(c.table.kind.Number) {
 					found[c.key()] = &net{c, e, e}
 				}
 			}
@@ -139,7 +140,7 @@ func (l Log) ThroughDocker(after uint64) iter.Seq[Revision] {
 func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for e := range l.entries(after, allBlocks) {
-			if r := e.request(); matches(&r) && !yield(e.public()) {
+			if r := e.request(); matches(&r) && !yield(revisionOf(e)) {
 				return
 			}
 		}
@@ -150,7 +151,7 @@ func (l Log) requested(after uint64, matches func(*state.Request) bool) iter.Seq
 func (l Log) Back() iter.Seq[Revision] {
 	return func(yield func(Revision) bool) {
 		for e := range l.root.log.backward(0, l.revision, allBlocks) {
-			if !yield(e.public()) {
+			if !yield(revisionOf(e)) {
 				return
 			}
 		}
@@ -168,7 +169,7 @@ func (l Log) Of(kind holdfast.Kind, id string) iter.Seq2[Revision, state.Change]
 		}
 		for _, revision := range slices.Backward(found) {
 			e := l.root.log.entry(revision)
-			if c, ok := e.decodedChange(objectKey{kind, id}); ok && !yield(e.public(), c) {
+			if c, ok := e.decodedChange(objectKey{kind, id}); ok && !yield(revisionOf(e), c) {
 				return
 			}
 		}
@@ -179,9 +180,9 @@ func (l Log) Of(kind holdfast.Kind, id string) iter.Seq2[Revision, state.Change]
 // revision that did it.
 func (l Log) Replaced(kind holdfast.Kind, after uint64) iter.Seq2[uint64, state.Object] {
 	return func(yield func(uint64, state.Object) bool) {
-		for e := range l.root.log.backward(after, l.revision, func(b *block) bool { return b.replaced.Has(kind) }) {
+		for e := range l.root.log.backward(after, l.revision, replacing(kind, math.MaxUint64)) {
 			for _, c := range e.changes {
-				if c.table.config.Kind.Number == kind && c.old.exists() && !yield(e.revision, c.table.decode(c.old)) {
+				if c.table.kind.Number == kind && c.old.exists() && !yield(e.revision, c.table.decode(c.old)) {
 					return
 				}
 			}

@@ -57,5 +57,5 @@ func (t *AnyTable) candidates(r *root, by By) (n int) {
 	if !by.prefix {
 		begin += "\x00"
 	}
-	return r.keys.count(t, begin, begin+afterAll)
+	return r.keys.count(t.objects, begin, begin+afterAll)
 }

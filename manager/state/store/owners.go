@@ -9,7 +9,7 @@ import (
 	"holdfast/manager/state"
 )
 
-// This file has the reads that the rules for owners need. They run under the write lock, so they decode no resource.
+// The rules for owners need the following reads. They run under the write lock, so they decode no resource.
 
 // OwnerLink is what the rules need to know about an owner.
 type OwnerLink struct {
@@ -23,7 +23,7 @@ func (tx *Tx) OwnersNamed(qualifiedName string) (found []OwnerLink) {
 	kind, name, _ := strings.Cut(strings.ToLower(qualifiedName), "/")
 	for id := range Resources.having(tx, kinds.FieldName, name) {
 		data := Resources.Data(tx, id)
-		if Resources.resourceKind(data) != kind {
+		if Resources.objects.resourceKind(data) != kind {
 			continue
 		}
 
@@ -49,7 +49,7 @@ func (tx *Tx) HasChildren(r *api.Resource) bool {
 func (tx *Tx) ChildIDs(ownerKey, after string, limit int) (ids []string) {
 	t := Resources.AnyTable
 	value := indexValue(slices.Index(t.kept, t.index(kinds.FieldOwner)), ownerKey)
-	for key := range tx.root.keys.within(t, indexKey(value, ""), indexKey(value, after+"\x00")) {
+	for key := range tx.root.keys.within(t.objects, indexKey(value, ""), indexKey(value, after+"\x00")) {
 		if len(ids) == limit {
 			break
 		}
@@ -59,7 +59,7 @@ func (tx *Tx) ChildIDs(ownerKey, after string, limit int) (ids []string) {
 		}
 	}
 
-	for _, id := range tx.ahead.byValue[tableValue{t, value}] {
+	for _, id := range tx.ahead.having(t.Kind(), value) {
 		if id > after {
 			ids = append(ids, id)
 		}

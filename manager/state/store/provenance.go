@@ -46,6 +46,7 @@ func (p *provenance) part(i int) string {
 // bytes returns a copy of a part, or nil if it is empty.
 func (p *provenance) bytes(i int) []byte { return append([]byte(nil), p.part(i)...) }
 
+// request returns what is replicated of the request.
 func (p *provenance) request() state.Request {
 	return state.Request{
 		ID: p.part(partRequestID), Digest: p.bytes(partDigest), Caller: p.part(partCaller), Message: p.part(partMessage), Origin: p.origin,

@@ -21,6 +21,16 @@ type pending struct {
 	outcome *state.Outcome
 }
 
+// newPending encodes the transaction of an entry, and sets the entry's size.
+func newPending(e *logEntry, t *holdfast.Transaction) (*pending, error) {
+	raw, err := t.Marshal()
+	if err != nil {
+		return nil, fmt.Errorf("encode transaction: %w", err)
+	}
+	e.size = len(raw)
+	return &pending{entry: e, made: t, raw: raw, outcome: state.NewOutcome()}, nil
+}
+
 // queue holds the uncommitted transactions, in order. The first ones are already proposed to raft.
 type queue struct {
 	maxCount, maxBytes, maxEntry int
@@ -38,13 +48,22 @@ type queue struct {
 	compact      *compaction   // nil if none is under way
 	room         chan struct{} // closed when a transaction leaves the full queue; nil if nobody waits
 
-	proposedRecords, nextRecords *records // nil if there are none
+	proposedRecords, nextRecords *timeRecords // nil if there are none
 }
 
-func (q *queue) init(o Options) {
-	q.maxCount, q.maxBytes, q.maxEntry = o.MaxPending, o.MaxPendingBytes, o.MaxEntryBytes
+// init sets the limits for the number and the size of all transactions, and for the size up to which they are packed into one entry.
+func (q *queue) init(maxCount, maxBytes, maxEntry int) {
+	q.maxCount, q.maxBytes, q.maxEntry = maxCount, maxBytes, maxEntry
 }
 
+// status returns the number and the size of the transactions, and how many this leader has refused although it has made them.
+func (q *queue) status() (count, bytes int, refusedOwn uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting), q.bytes, q.refusedOwn
+}
+
+// leads reports whether this member was elected in a term, and has not lost it.
 func (q *queue) leads(term uint64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -121,7 +140,7 @@ func (q *queue) byRequest(id string) *pending {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, p := range q.waiting {
-		if p.entry.part(partRequestID) == id {
+		if p.entry.requestID() == id {
 			return p
 		}
 	}
@@ -132,7 +151,7 @@ func (q *queue) byRequest(id string) *pending {
 func (q *queue) waitingAt(n int, txnID []byte) *pending {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if n >= len(q.waiting) || q.waiting[n].entry.part(partTxnID) != string(txnID) {
+	if n >= len(q.waiting) || q.waiting[n].entry.id() != string(txnID) {
 		return nil
 	}
 	return q.waiting[n]
@@ -152,8 +171,8 @@ func (q *queue) decode(encoded [][]byte) ([]*holdfast.Transaction, error) {
 		if all[i] != nil {
 			continue
 		}
-		const usualChange = 512 // bytes
-		all[i] = &holdfast.Transaction{Changes: make([]holdfast.ObjectChange, 0, min(len(data)/usualChange, MaxOperations))}
+		const usualChange, mostChanges = 512, 512 // in bytes; in a transaction
+		all[i] = &holdfast.Transaction{Changes: make([]holdfast.ObjectChange, 0, min(len(data)/usualChange, mostChanges))}
 		if err := all[i].Unmarshal(data); err != nil {
 			return nil, fmt.Errorf("decode transaction: %w", err)
 		}
@@ -163,7 +182,7 @@ func (q *queue) decode(encoded [][]byte) ([]*holdfast.Transaction, error) {
 
 // firstLocked returns the first transaction in the queue if it has the given ID, or else nil.
 func (q *queue) firstLocked(txnID []byte) *pending {
-	if len(q.waiting) == 0 || q.waiting[0].entry.part(partTxnID) != string(txnID) {
+	if len(q.waiting) == 0 || q.waiting[0].entry.id() != string(txnID) {
 		return nil
 	}
 	return q.waiting[0]
@@ -200,16 +219,39 @@ func (q *queue) signalLocked() {
 }
 
 // Elected reports that this member leads since term.
-func (s *MemoryStore) Elected(term uint64) {
-	s.queue.mu.Lock()
-	defer s.queue.mu.Unlock()
-	s.queue.elected = max(s.queue.elected, term)
-}
+func (s *MemoryStore) Elected(term uint64) { s.queue.elect(term) }
 
 // Lost makes Update fail from now on. Transactions that were not proposed fail at once and can be repeated. The outcome
 // of the others comes through the log.
-func (s *MemoryStore) Lost(term uint64) {
-	q := &s.queue
+func (s *MemoryStore) Lost(term uint64) { s.queue.lose(term) }
+
+// Next packs waiting transactions into the data of one entry: as many as fit, but at least one. It adds a requested
+// compaction, and records of the time left.
+func (s *MemoryStore) Next(term uint64) []byte {
+	return s.queue.next(term, s.versionLimits, s.idleVersionLimits)
+}
+
+// elect notes that this member leads since a term.
+func (q *queue) elect(term uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.elected = max(q.elected, term)
+}
+
+// open reports whether this member leads in a term, and has not begun to accept writes in it until now.
+func (q *queue) open(term uint64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	opens := q.leadsLocked(term) && q.opened < term
+	if opens {
+		q.opened = term
+	}
+	return opens
+}
+
+// lose notes that this member no longer leads in a term, and fails the transactions that were not proposed.
+func (q *queue) lose(term uint64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.lost = max(q.lost, term)
@@ -223,10 +265,9 @@ func (s *MemoryStore) Lost(term uint64) {
 	q.signalLocked() // wake writers that wait for room, or they would wait for raft
 }
 
-// Next packs waiting transactions into the data of one entry: as many as fit, but at least one. It adds a requested
-// compaction, and records of the time left.
-func (s *MemoryStore) Next(term uint64) []byte {
-	q := &s.queue
+// next returns the data of the next entry to propose, or nil. The functions return the limits of versions for an entry with transactions,
+// and for one without. They are called under the lock.
+func (q *queue) next(term uint64, limits, idleLimits func() *holdfast.VersionLimits) []byte {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	var entry holdfast.Entry
@@ -250,9 +291,9 @@ func (s *MemoryStore) Next(term uint64) []byte {
 		q.proposedRecords.isLast = len(entry.TimesLeft) > 0
 	}
 	if len(entry.Transactions) > 0 {
-		entry.Versions = s.versionLimits()
+		entry.Versions = limits()
 	} else if entry.Compact > 0 && len(q.waiting) == 0 { // otherwise the time of the last transaction is not that of ROOT
-		entry.Versions = s.idleVersionLimits()
+		entry.Versions = idleLimits()
 	}
 	data, err := entry.Marshal()
 	if err != nil { // impossible: the fields are encoded already
@@ -271,7 +312,21 @@ func fieldSize(n int) int { return 1 + (bits.Len(uint(n)|1)+6)/7 + n } //nolint:
 func (s *MemoryStore) Refused(term uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	q := &s.queue
+
+	s.queue.takeBack(term, func(accepted []*pending) {
+		if s.head == nil || s.head.term != term {
+			return
+		}
+		s.head = s.headAtRoot(term)
+		for _, p := range accepted {
+			s.redo(p.entry)
+		}
+	})
+}
+
+// takeBack fails the last proposal and everything after it. If that changes the queue, it calls rebuild with the remaining transactions,
+// under the lock, so that none of them enters ROOT meanwhile.
+func (q *queue) takeBack(term uint64, rebuild func(accepted []*pending)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.compact != nil && q.compact.proposed {
@@ -285,20 +340,12 @@ func (s *MemoryStore) Refused(term uint64) {
 		return // a newer term has already failed them
 	}
 	q.cutLocked(n, func(*pending) error { return errNotLeading("raft did not accept the write") })
-	if s.head == nil || s.head.term != term {
-		return
-	}
-	s.head = newHead(s.root.Load(), term)
-	for _, p := range q.waiting {
-		s.head.add(p.entry)
-	}
+	rebuild(q.waiting)
 }
 
-// add adds a transaction that is not committed yet.
-func (h *head) add(e *logEntry) {
-	h.position = e.position()
-	h.usage.follow(e.decoded())
-	next := step{position: h.position}
+// redo puts a transaction on HEAD again that is not committed yet. The caller holds the write lock.
+func (s *MemoryStore) redo(e *logEntry) {
+	var keys []objectKey
 	for _, c := range e.decoded() {
 		key, t := objectKey{c.Kind, c.Object().GetID()}, tableOf(c.Kind)
 		now, err := t.newer(c.New, e.revision)
@@ -308,16 +355,18 @@ func (h *head) add(e *logEntry) {
 		if c.New == nil {
 			now.last = c.Old.GetMeta().Generation
 		}
-		h.ahead.set(t, key, now)
-		next.keys = append(next.keys, key)
+		s.head.ahead.set(key, now)
+		keys = append(keys, key)
 	}
-	h.ahead.log = append(h.ahead.log, next)
+	s.head.advance(e.position(), e.decoded(), keys)
 }
 
 // Stop makes Update fail for good. Transactions that were not proposed fail and can be repeated. The outcome of the
 // others is unknown, since the other members may still commit them.
-func (s *MemoryStore) Stop() {
-	q := &s.queue
+func (s *MemoryStore) Stop() { s.queue.stop() }
+
+// stop fails all transactions, and accepts no more.
+func (q *queue) stop() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.lost = math.MaxUint64
@@ -327,6 +376,58 @@ func (s *MemoryStore) Stop() {
 	q.cutLocked(0, func(*pending) error { return errUnknown("this manager stopped before the write was committed", nil) })
 }
 
+// commit removes the first transactions, which an entry has applied. publish replaces ROOT. Both happen in one step, so whoever holds the
+// lock finds a transaction in exactly one of them. ROOT comes first, because a writer that is woken reads it at once.
+func (q *queue) commit(entry *holdfast.Entry, term uint64, count int, publish func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	publish()
+	for range count {
+		q.popLocked(nil)
+	}
+	if own := q.proposedRecords; own != nil && own.term == term && len(entry.TimesLeft) > 0 {
+		endRecords(&q.proposedRecords, nil)
+	}
+}
+
+// drop fails a transaction that an entry could not apply, if it is the first in the queue.
+func (q *queue) drop(txnID []byte) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	if q.firstLocked(txnID) != nil {
+		q.popLocked(errNotLeading("the write was based on a state that was not committed"))
+	}
+}
+
+// countRefusedOwn counts a transaction that this leader has made, and then could not apply.
+func (q *queue) countRefusedOwn() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.refusedOwn++
+}
+
+// failBefore fails the transactions of the terms before one.
+func (q *queue) failBefore(term uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	for len(q.waiting) > 0 && q.waiting[0].entry.term < term {
+		q.popLocked(errNotLeading("another leader was elected before the write was replicated"))
+	}
+}
+
+// reset fails all transactions, because HEAD is reset to ROOT.
+func (q *queue) reset(why error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.resets++
+	q.cutLocked(0, func(*pending) error { return why })
+}
+
+// errNotLeading returns the error of a write that was certainly not committed.
 func errNotLeading(why string) error {
 	return &errkind.Error{
 		Kind: errkind.NoLeader, Msg: "not committed: " + why,
@@ -334,6 +435,7 @@ func errNotLeading(why string) error {
 	}
 }
 
+// errUnknown returns the error of a write that may still be committed.
 func errUnknown(why string, cause error) error {
 	return &errkind.Error{
 		Kind: errkind.UnknownOutcome, Msg: "unknown outcome: " + why, Err: cause,

@@ -25,26 +25,26 @@ func WithQueued(ctx context.Context, q *Queued) context.Context {
 	return context.WithValue(ctx, queuedKey{}, q)
 }
 
-// queue reports whether Update returns before the outcome of a run is known, and keeps the run if so.
-func (r run) queue(ctx context.Context) bool {
+// handToQueued reports whether Update returns before the outcome of a run is known, and keeps the run if so.
+func (r *run) handToQueued(ctx context.Context) bool {
 	q, ok := ctx.Value(queuedKey{}).(*Queued)
 	if !ok || q == nil || q.used {
 		return false
 	}
 	q.used = true
-	if r.replay != nil {
+	if r.outcome == retried {
 		return false
 	}
-	q.run = r
+	q.run = *r
 	return true
 }
 
 // early returns what Update returns before the outcome is known.
-func (r run) early() (Result, error) {
-	if r.transaction != nil {
-		return r.transaction.result(), nil
+func (r *run) early() (Result, error) {
+	if r.outcome == proposed {
+		return resultOf(r.proposal), nil
 	}
-	return Result{Revision: r.revision}, r.err
+	return Result{Revision: r.reading.revision}, r.reading.err
 }
 
 // Settle waits for the outcomes of several Updates. It returns an error for each, in order: nil if what Update returned is
@@ -53,11 +53,11 @@ func (s *MemoryStore) Settle(ctx context.Context, queued []*Queued) []error {
 	errs := make([]error, len(queued))
 	read := sync.OnceValue(func() error { return s.opts.Proposer.ReadIndex(ctx) }) // one is enough: all functions have run before it
 	for i, q := range queued {
-		switch {
-		case q.run.transaction != nil:
-			_, errs[i] = s.commit(ctx, q.run)
-		case q.run.term != 0:
-			again, err := s.confirm(ctx, q.run, read)
+		switch q.run.outcome {
+		case proposed:
+			_, errs[i] = s.commit(ctx, &q.run)
+		case onlyRead:
+			again, err := s.confirm(ctx, q.run.reading, read)
 			if again {
 				err = errNotLeading("the state that the write had read was replaced")
 			}

@@ -16,9 +16,12 @@ import (
 	"holdfast/manager/state"
 )
 
+// DefaultResourceQuota is the limit for the size of all resources if the cluster's spec sets none.
+const DefaultResourceQuota = defaultQuota
+
 const (
-	// DefaultResourceQuota is the limit for the size of all resources if the cluster's spec sets none.
-	DefaultResourceQuota = 256 << 20
+	// defaultQuota is the limit for the size of all resources if the cluster's spec sets none.
+	defaultQuota = 256 << 20
 	// resourceOverhead stands for the memory that a resource's ID, meta and index keys take.
 	resourceOverhead = 512
 
@@ -29,7 +32,10 @@ const (
 )
 
 // IsLease reports whether a resource is small and has a time to live.
-func IsLease(r *api.Resource) bool {
+func IsLease(r *api.Resource) bool { return isLease(r) }
+
+// isLease reports whether a resource is small and has a time to live.
+func isLease(r *api.Resource) bool {
 	return r.TTL.Size() > 0 && resourceOverhead+contentOf(r) <= maxLeaseBytes
 }
 
@@ -58,6 +64,7 @@ type usage struct {
 	byKind map[string]size
 }
 
+// clone returns a copy that may be changed.
 func (u usage) clone() usage { return usage{u.total, maps.Clone(u.byKind)} }
 
 // count adds a resource, or subtracts it if sign is -1. content is the result of contentOf. The meta does not count, so that an update
@@ -100,7 +107,7 @@ func (u *usage) countEncoded(r record, sign int) {
 			expires = len(f.Bytes) > 0
 		}
 	}
-	u.count(Resources.resourceKind(r.data), content, expires, sign)
+	u.count(kindOfResource(r.data), content, expires, sign)
 }
 
 // follow counts the changes of a transaction.
@@ -118,7 +125,7 @@ func (u *usage) follow(changes []state.Change) {
 
 // count follows a change in the usage, which the batch shares with the root until then.
 func (b *batch) count(c change) {
-	if c.table != Resources.AnyTable {
+	if !c.table.hasResources() {
 		return
 	}
 	if !b.ownsUsage {
@@ -132,22 +139,31 @@ func (b *batch) count(c change) {
 func (tx *Tx) checkQuota(used usage, changes []state.Change) error {
 	var growth usage
 	growth.follow(changes)
-	if len(growth.byKind) == 0 || tx.request.GoesBack {
+	if growth.isEmpty() || tx.request.GoesBack {
 		return nil
 	}
 	cluster := ClusterOf(tx)
 	if cluster.GetFormat() < FormatQuota {
 		return nil
 	}
+	return used.admit(growth, cluster.Spec.ResourceQuota)
+}
 
+// isEmpty reports whether no kind has a size.
+func (u usage) isEmpty() bool { return len(u.byKind) == 0 }
+
+// Bytes returns the size of all resources.
+func (u usage) Bytes() uint64 { return unsigned(u.total) }
+
+// admit fails with errkind.Limit if a growth would exceed a quota.
+func (u usage) admit(growth usage, quota *api.ResourceQuota) error {
 	var whole size
 	for _, grown := range growth.byKind {
 		whole = whole.plus(grown)
 	}
 
-	quota := cluster.Spec.ResourceQuota
 	for _, kind := range slices.Sorted(maps.Keys(growth.byKind)) {
-		grown, before := growth.byKind[kind], used.byKind[kind]
+		grown, before := growth.byKind[kind], u.byKind[kind]
 		fitsReserve := grown.all <= grown.leases && before.leases+grown.leases <= leaseReserve
 		if !grown.isGrowth() || fitsReserve {
 			continue
@@ -155,14 +171,14 @@ func (tx *Tx) checkQuota(used usage, changes []state.Change) error {
 		if limit := quota.GetKindBytes()[kind]; limit > 0 && unsigned(before.all+grown.all) > limit {
 			return errQuota(&holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(before.all), QuotaBytes: limit})
 		}
-		if limit := totalQuota(quota); whole.isGrowth() && unsigned(used.total+growth.total) > limit {
-			return errQuota(&holdfast.QuotaUse{UsedBytes: unsigned(used.total), QuotaBytes: limit})
+		if limit := totalQuota(quota); whole.isGrowth() && unsigned(u.total+growth.total) > limit {
+			return errQuota(&holdfast.QuotaUse{UsedBytes: unsigned(u.total), QuotaBytes: limit})
 		}
 	}
 	return nil
 }
 
-func totalQuota(q *api.ResourceQuota) uint64 { return cmp.Or(q.GetBytes(), DefaultResourceQuota) }
+func totalQuota(q *api.ResourceQuota) uint64 { return cmp.Or(q.GetBytes(), defaultQuota) }
 
 func unsigned(bytes int) uint64 { return uint64(max(bytes, 0)) } //nolint:gosec // not negative
 
@@ -174,7 +190,7 @@ func errQuota(q *holdfast.QuotaUse) error {
 }
 
 // ResourceBytes returns the size of all resources at the last committed revision, as the quota counts it.
-func ResourceBytes(tx ReadTx) uint64 { return unsigned(tx.view().root.usage.total) }
+func ResourceBytes(tx ReadTx) uint64 { return tx.view().root.usage.Bytes() }
 
 // ResourceQuotas returns the use of the quota for all resources, and then of those for single kinds, at the last committed revision. It
 // returns nil if the cluster's format has no quota yet.
@@ -183,10 +199,14 @@ func ResourceQuotas(tx ReadTx) []*holdfast.QuotaUse {
 	if cluster.GetFormat() < FormatQuota {
 		return nil
 	}
-	quota, used := cluster.Spec.ResourceQuota, tx.view().root.usage
-	all := []*holdfast.QuotaUse{{UsedBytes: unsigned(used.total), QuotaBytes: totalQuota(quota)}}
+	return tx.view().root.usage.uses(cluster.Spec.ResourceQuota)
+}
+
+// uses returns the use of the quota for all resources, and then of those for single kinds.
+func (u usage) uses(quota *api.ResourceQuota) []*holdfast.QuotaUse {
+	all := []*holdfast.QuotaUse{{UsedBytes: unsigned(u.total), QuotaBytes: totalQuota(quota)}}
 	for _, kind := range slices.Sorted(maps.Keys(quota.GetKindBytes())) {
-		all = append(all, &holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(used.byKind[kind].all), QuotaBytes: quota.KindBytes[kind]})
+		all = append(all, &holdfast.QuotaUse{Kind: kind, UsedBytes: unsigned(u.byKind[kind].all), QuotaBytes: quota.KindBytes[kind]})
 	}
 	return all
 }

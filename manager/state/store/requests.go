@@ -20,6 +20,15 @@ type requestTable struct {
 	floor   uint64 // revision of the newest request that was dropped
 }
 
+// requestsAfter returns an empty table that has forgotten all requests up to a revision.
+func requestsAfter(floor uint64) requestTable { return requestTable{floor: floor} }
+
+// Count returns the number of records.
+func (t *requestTable) Count() int { return t.count }
+
+// Floor returns the revision of the newest request that was forgotten.
+func (t *requestTable) Floor() uint64 { return t.floor }
+
 // Limits of a requestChunk.
 const (
 	chunkRequests = 512
@@ -57,7 +66,7 @@ func (s storedRequest) MarshalToSizedBuffer(buffer []byte) (int, error) { return
 
 func (s storedRequest) record() *holdfast.RequestRecord {
 	r := &holdfast.RequestRecord{}
-	if err := r.Unmarshal(s); err != nil { // impossible: it was encoded by push
+	if err := r.Unmarshal(s); err != nil { // impossible: it was encoded by Remember
 		panic(fmt.Sprintf("store: decode request: %v", err))
 	}
 	return r
@@ -67,9 +76,13 @@ func (s storedRequest) record() *holdfast.RequestRecord {
 // another user.
 func hashOfRequest(id string) uint32 { return crc32.ChecksumIEEE([]byte(id)) }
 
-// push adds a record, and drops the oldest records over the limit. Every member does this in the
+// remember adds a record, unless that is nil, and drops the oldest records over the limit. Every member does this in the
 // order of revisions, so all members remember the same requests.
-func (t *requestTable) push(r *holdfast.RequestRecord, bound int) {
+func (t *requestTable) remember(r *holdfast.RequestRecord, bound int) {
+	if r == nil {
+		return
+	}
+
 	c := &t.open
 	if len(c.ends) == chunkRequests || len(c.data) >= chunkBytes {
 		t.full, t.open = append(t.full, c.clone()), requestChunk{} // the clone has no spare capacity

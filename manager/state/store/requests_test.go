@@ -25,7 +25,7 @@ func TestRequestTable(t *testing.T) {
 			var table requestTable
 			copies := map[int]requestTable{}
 			for n := 1; n <= c.pushed; n++ {
-				table.push(record(3*n), c.bound)
+				table.remember(record(3*n), c.bound)
 				if n%97 == 1 || n == c.pushed {
 					copies[n] = table
 				}
@@ -59,11 +59,11 @@ func TestRequestsWithTheSameHashAreApart(t *testing.T) {
 		t.Fatal("the IDs do not collide")
 	}
 	var table requestTable
-	table.push(&holdfast.RequestRecord{ID: one, Revision: 1}, 10)
+	table.remember(&holdfast.RequestRecord{ID: one, Revision: 1}, 10)
 	if r := table.find(other, 0); r != nil {
 		t.Errorf("found %v", r)
 	}
-	table.push(&holdfast.RequestRecord{ID: other, Revision: 2}, 10)
+	table.remember(&holdfast.RequestRecord{ID: other, Revision: 2}, 10)
 	if r := table.find(one, 0); r.GetRevision() != 1 {
 		t.Errorf("found %v", r)
 	}

@@ -10,10 +10,9 @@ import (
 	"holdfast/manager/state"
 )
 
-// Resources have an index of kind with name. Unlike the keys of other indexes, its keys are neither replicated nor saved: each member
-// derives them from the encoded resources. So the index exists in every cluster format, and needs no migration.
-
-// derivedField is the position of that index. It is above the position of any replicated index, and below removedField.
+// derivedField is the position of the index of resources by kind and name. It is above the position of any replicated index, and below
+// removedField. Unlike the keys of other indexes, its keys are neither replicated nor saved: each member derives them from the encoded
+// resources. So the index exists in every cluster format, and needs no migration.
 const derivedField = 0x7e
 
 // The numbers of fields in a resource.
@@ -44,21 +43,27 @@ func kindAndName(kind holdfast.Kind) *field {
 func qualified(kind, name string) string { return strings.ToLower(kind + "/" + name) }
 
 // resourceKind returns the kind of an encoded resource in lower case, or "" for an object of another table.
-func (t *AnyTable) resourceKind(data []byte) string {
-	if t.derived == nil {
+func (t *tree) resourceKind(data []byte) string {
+	if !t.hasResources() {
 		return ""
 	}
+	return kindOfResource(data)
+}
+
+// kindOfResource returns the kind of an encoded resource in lower case.
+func kindOfResource(data []byte) string {
 	return strings.ToLower(string(part(data, fieldResourceKind)))
 }
 
 // derivedValue returns the value of a record in the derived index, or "" if it has none.
-func (t *AnyTable) derivedValue(r record) string {
-	if t.derived == nil || !r.exists() {
+func (t *tree) derivedValue(r record) string {
+	if !t.hasResources() || !r.exists() {
 		return ""
 	}
 	return qualified(string(part(r.data, fieldResourceKind)), string(t.name(r.data)))
 }
 
+// derivedKey returns the key for a resource with a qualified name.
 func derivedKey(value, id string) string { return indexKey(indexValue(derivedField, value), id) }
 
 // derive updates the derived index for a change.
@@ -96,13 +101,13 @@ func (r NameRange) endsBefore(value string) bool {
 // records yields the records of the view's root that are in the range.
 func (r NameRange) records(v view) iter.Seq[record] {
 	t := Resources.AnyTable
-	all := t.recordsOf(v, v.root.keys.within(t, indexValue(derivedField, r.prefix()), indexValue(derivedField, r.first())))
+	all := t.recordsOf(v, v.root.keys.within(t.objects, indexValue(derivedField, r.prefix()), indexValue(derivedField, r.first())))
 	if r.Before == "" {
 		return all
 	}
 	return func(yield func(record) bool) {
 		for found := range all {
-			if r.endsBefore(t.derivedValue(found)) || !yield(found) {
+			if r.endsBefore(t.objects.derivedValue(found)) || !yield(found) {
 				return
 			}
 		}
@@ -150,12 +155,12 @@ func (r NameRange) Count(tx ReadTx) (n int) {
 	if start >= end {
 		return 0
 	}
-	n = v.root.keys.count(t, start, end)
+	n = v.root.keys.count(t.objects, start, end)
 	for c := range (Log{root: v.root, revision: v.root.revision}).changesOf(t, tx.Revision()) { // undo what has happened since
-		if r.contains(t.derivedValue(c.now)) {
+		if r.contains(t.objects.derivedValue(c.now)) {
 			n--
 		}
-		if r.contains(t.derivedValue(c.old)) {
+		if r.contains(t.objects.derivedValue(c.old)) {
 			n++
 		}
 	}

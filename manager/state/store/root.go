@@ -57,8 +57,22 @@ type head struct {
 	usage usage
 }
 
-func newHead(r *root, term uint64) *head {
-	return &head{position: r.position, term: term, usage: r.usage.clone()}
+// newHead returns a HEAD that equals ROOT, which is at a position and has a usage.
+func newHead(term uint64, at position, used usage) *head {
+	return &head{position: at, term: term, usage: used.clone()}
+}
+
+// advance moves HEAD past a transaction that is not committed yet. keys are the objects that it has put ahead of ROOT.
+func (h *head) advance(to position, changes []state.Change, keys []objectKey) {
+	h.position = to
+	h.ahead.log = append(h.ahead.log, step{to, keys})
+	h.usage.follow(changes)
+}
+
+// headAtRoot returns a HEAD that has nothing ahead of ROOT.
+func (s *MemoryStore) headAtRoot(term uint64) *head {
+	r := s.root.Load()
+	return newHead(term, r.position, r.usage)
 }
 
 // New returns an empty store. It accepts writes once raft has elected this member.
@@ -69,9 +83,9 @@ func New(o Options) (*MemoryStore, error) {
 		return nil, err
 	}
 	s := &MemoryStore{opts: o}
-	s.queue.init(o)
+	s.queue.init(o.MaxPending, o.MaxPendingBytes, o.MaxEntryBytes)
 	s.root.Store(&root{
-		db: db, keys: newIndexes(), versions: newVersions(), incarnation: 1, format: 1, tallies: &rootTallies{},
+		db: db, keys: newIndexes(len(tables)), versions: newVersions(), incarnation: 1, format: 1, tallies: &rootTallies{},
 	})
 	return s, nil
 }
@@ -131,10 +145,8 @@ func (s *MemoryStore) Status() Status {
 	st := Status{
 		Incarnation: r.incarnation, Revision: r.revision, At: r.at, Floor: r.log.floor, Hash: r.hash, Format: r.format,
 		LogEntries: r.log.count, LogBytes: r.log.bytes, Versions: r.versions.count, VersionBytes: r.versions.bytes,
-		Requests: r.requests.count, RequestsFloor: r.requests.floor, PackedEntries: r.log.count - len(r.log.tail),
+		Requests: r.requests.count, RequestsFloor: r.requests.floor, PackedEntries: r.log.Packed(),
 	}
-	s.queue.mu.Lock()
-	defer s.queue.mu.Unlock()
-	st.Pending, st.PendingBytes, st.RefusedOwn = len(s.queue.waiting), s.queue.bytes, s.queue.refusedOwn
+	st.Pending, st.PendingBytes, st.RefusedOwn = s.queue.status()
 	return st
 }

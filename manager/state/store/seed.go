@@ -1,7 +1,6 @@
 package store
 
 import (
-	"slices"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -16,8 +15,8 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 		return nil, err
 	}
 	next := *s.root.Load()
-	next.revision, next.at, next.log.floor = revision, at, revision
-	b := newBatch(&next, len(objects))
+	next.revision, next.at, next.log = revision, at, logAfter(revision)
+	b := next.newBatch(len(objects))
 	for _, o := range objects {
 		t, version := tableOf(KindOf(o).Number), o.GetMeta().Version.Index
 		encoded, err := t.newer(o, version)
@@ -25,7 +24,7 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 			return nil, err
 		}
 		created := state.Change{Kind: t.Kind(), New: o}
-		if _, err := b.apply(new(t.storeAction(created, encoded)), version); err != nil {
+		if _, err := new(t.storeAction(created, encoded)).apply(&b, version); err != nil {
 			return nil, err
 		}
 		next.format = max(next.format, raisedFormat(created))
@@ -37,7 +36,7 @@ func Seed(clusterID string, revision uint64, at time.Time, objects []state.Objec
 		}
 		t := tableOf(KindOf(v.Object).Number)
 		next.versions.add(&holdfast.StoredVersion{
-			Kind: t.Kind(), ID: v.Object.GetID(), Number: v.Number(), Until: v.Until, Object: t.essence(data), Removal: v.Removal,
+			Kind: t.Kind(), ID: v.Object.GetID(), Number: v.Number(), Until: v.Until, Object: t.objects.essence(data), Removal: v.Removal,
 		})
 	}
 	if next.db, err = b.commit(); err != nil {
@@ -69,7 +68,7 @@ func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
 	}
 	next := *s.root.Load()
 	next.tallies = &rootTallies{}
-	next.log.blocks, next.log.tail = slices.Clip(next.log.blocks), slices.Clip(next.log.tail)
+	next.log.detach()
 	next.requests.detach()
 	fork.root.Store(&next)
 	return fork, nil

@@ -92,7 +92,7 @@ func (m *image) saveObjects(emit func(marshaler) error) error {
 	txn := m.root.reader()
 	for _, t := range tables {
 		for r := range t.objects.from(txn, "") {
-			o := t.stored(r, r.id)
+			o := t.objects.stored(r, r.id)
 			if err := emit(&o); err != nil {
 				return err
 			}
@@ -102,8 +102,8 @@ func (m *image) saveObjects(emit func(marshaler) error) error {
 }
 
 // stored returns a version of the object with an ID, as it is in a snapshot.
-func (t *AnyTable) stored(r record, id string) holdfast.StoredObject {
-	return holdfast.StoredObject{Kind: t.Kind(), ID: id, Version: r.version, Object: r.data}
+func (t *tree) stored(r record, id string) holdfast.StoredObject {
+	return holdfast.StoredObject{Kind: t.kind.Number, ID: id, Version: r.version, Object: r.data}
 }
 
 // saveKeys writes the keys in groups.
@@ -111,7 +111,7 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 	const enough = 16 << 10
 	for _, t := range tables {
 		group, bytes := holdfast.IndexKeys{Kind: t.Kind()}, 0
-		for key := range m.root.keys.from(t, "") {
+		for key := range m.root.keys.from(t.objects, "") {
 			if key[0] == derivedField {
 				continue
 			}
@@ -159,7 +159,7 @@ func (m *image) saveLog(emit func(marshaler) error) error {
 }
 
 func (m *image) saveVersions(emit func(marshaler) error) error {
-	for v := range m.root.versions.from(byObject) {
+	for v := range m.root.versions.all() {
 		if err := emit(v); err != nil {
 			return err
 		}
@@ -229,35 +229,38 @@ func (s *MemoryStore) Restore(r state.SectionReader) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.head = nil
-	s.queue.mu.Lock()
-	defer s.queue.mu.Unlock()
-	s.queue.opened = 0
-	s.reset(next) // publish before settling: a waiter may read as soon as it is woken
-	s.settle(next)
+	s.queue.restore(&next.log, next.term, func() { s.reset(next) })
 	return nil
 }
 
-// settle sets the outcome of each waiting transaction that the snapshot decides. The caller holds both locks.
-func (s *MemoryStore) settle(next *root) {
+// restore sets the outcome of each transaction that a snapshot decides, which has a log and ends in a term. publish makes the snapshot
+// ROOT. It is called first, because a writer may read as soon as it is woken.
+func (q *queue) restore(log *changeLog, term uint64, publish func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.opened = 0
+	publish()
+
 	var keep []*pending
-	for _, p := range s.queue.waiting {
-		e := next.log.entry(p.entry.revision)
+	for _, p := range q.waiting {
+		e := log.entry(p.entry.revision)
 		// The floor comes first: up to it, a committed transaction has no entry, and the later cases would report it as not done.
 		switch {
-		case p.entry.revision <= next.log.floor:
+		case p.entry.revision <= log.floor:
 			p.outcome.Set(errUnknown("the transaction's revision was compacted before this manager applied it", nil))
-		case e != nil && e.part(partTxnID) == p.entry.part(partTxnID):
+		case e != nil && e.id() == p.entry.id():
 			p.outcome.Set(nil)
-		case e != nil || next.term > p.entry.term:
+		case e != nil || term > p.entry.term:
 			p.outcome.Set(errNotLeading("another leader was elected before the write was replicated"))
 		default: // the log may still commit it
 			keep = append(keep, p)
 			continue
 		}
-		s.queue.bytes -= len(p.raw)
+		q.bytes -= len(p.raw)
 	}
-	s.queue.proposed -= len(s.queue.waiting) - len(keep)
-	s.queue.proposed = max(s.queue.proposed, 0)
-	s.queue.waiting = keep
-	s.queue.signalLocked()
+	q.proposed -= len(q.waiting) - len(keep)
+	q.proposed = max(q.proposed, 0)
+	q.waiting = keep
+	q.signalLocked()
 }

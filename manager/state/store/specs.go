@@ -38,8 +38,8 @@ func (v Version) Since() uint64 {
 // depend on the floor.
 func (l Log) Versions(t *AnyTable, id string) iter.Seq[Version] {
 	return func(yield func(Version) bool) {
-		for v := range l.root.versions.from(versionsOf(t.Kind(), id)) {
-			if v.Until <= l.revision && !yield(Version{Object: t.decode(record{id: id, data: v.Object}), Until: v.Until, Removal: v.Removal}) {
+		for v := range l.root.versions.ofObject(t.Kind(), id) {
+			if v.Until <= l.revision && !yield(Version{Object: t.objects.decode(record{id: id, data: v.Object}), Until: v.Until, Removal: v.Removal}) {
 				return
 			}
 		}
@@ -77,14 +77,14 @@ func (l Log) SpecAt(t *AnyTable, id string, revision uint64) (o state.Object, kn
 
 // withoutStatus returns an object as it is in a Version.
 func (t *AnyTable) withoutStatus(o state.Object) state.Object {
-	return t.decode(record{id: o.GetID(), data: t.essence(t.encode(o))})
+	return t.objects.decode(record{id: o.GetID(), data: t.objects.essence(t.objects.encode(o))})
 }
 
 // encode returns the encoded form of an object that the store has.
-func (t *AnyTable) encode(o state.Object) []byte {
+func (t *tree) encode(o state.Object) []byte {
 	data, err := o.Marshal()
 	if err != nil { // impossible: it was encoded before
-		panic(fmt.Sprintf("store: encode %s %s: %v", t.Noun(), o.GetID(), err))
+		panic(fmt.Sprintf("store: encode %s %s: %v", t.kind.Noun, o.GetID(), err))
 	}
 	return data
 }
@@ -136,8 +136,8 @@ func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (fo
 func (l Log) OnceNamed(t *AnyTable, name string) iter.Seq[string] {
 	last := ""
 	return func(yield func(string) bool) {
-		for v := range l.root.versions.from(versionsIn(t.Kind())) {
-			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.name(v.Object)), name) {
+		for v := range l.root.versions.ofKind(t.Kind()) {
+			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.objects.name(v.Object)), name) {
 				continue
 			}
 			last = v.ID
@@ -160,13 +160,13 @@ func specAt(data []byte) (revision uint64, at time.Time) {
 		panic(fmt.Sprintf("store: decode the time of a spec: %v", err))
 	}
 	index, _ := protofield.Last(part(meta, fieldSpecVersion), fieldFirst)
-	return index.Varint, Time(&when)
+	return index.Varint, timeOfStamp(&when)
 }
 
 // ChangedSpecs returns the IDs of the objects whose spec changed after a revision, which may be below the floor, in order.
 func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 	changed := map[string]bool{}
-	for v := range l.root.versions.from(versionsIn(t.Kind())) {
+	for v := range l.root.versions.ofKind(t.Kind()) {
 		if v.Until > after && v.Until <= l.revision {
 			changed[v.ID] = true
 		}
@@ -183,7 +183,7 @@ func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 // as far as versions of specs are kept.
 func (l Log) RevisionAt(at time.Time) (last uint64) {
 	for revision := l.revision; revision > l.Floor(); revision-- { // the times are not sorted if a clock was wrong
-		if !l.root.log.stamp(revision).time().After(at) {
+		if !l.root.log.timeOf(revision).After(at) {
 			return revision
 		}
 	}
@@ -195,7 +195,7 @@ func (l Log) RevisionAt(at time.Time) (last uint64) {
 			last = max(last, revision)
 		}
 	}
-	for v := range l.root.versions.from(byObject) {
+	for v := range l.root.versions.all() {
 		note(specAt(v.Object))
 		if v.Removal != nil {
 			note(v.Until, Time(v.Removal.At))

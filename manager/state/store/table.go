@@ -15,11 +15,10 @@ import (
 
 // AnyTable is the table of one kind of object. It stores, finds and replicates objects without knowing their type.
 type AnyTable struct {
-	config   ObjectStoreConfig
-	kept     []*field // the indexed fields, except for the ID
-	derived  *field   // the index whose keys are not replicated, or nil
-	objects  tree
-	position int // in tables
+	config  ObjectStoreConfig
+	kept    []*field // the indexed fields, except for the ID
+	derived *field   // the index whose keys are not replicated, or nil
+	objects *tree
 }
 
 // Describe returns the description of the table's kind.
@@ -33,7 +32,7 @@ func (t *AnyTable) Noun() string { return t.config.Name }
 
 // Get returns the object with an ID, or nil.
 func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
-	if t.Kind() == holdfast.Kind_KIND_CLUSTER && clusterDirectory(tx) != nil {
+	if t.Kind() == holdfast.Kind_KIND_CLUSTER && cachedCluster(tx) != nil {
 		if c := ClusterOf(tx); c != nil && c.ID == id {
 			return c
 		}
@@ -53,12 +52,12 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 
 // object returns the object of a record in a root. It is decoded only if the root does not have it decoded.
 func (t *AnyTable) object(root *root, r record) state.Object {
-	if e := root.log.unpacked(r.version); e != nil && e.recent.Load() != nil {
+	if e := root.log.unpacked(r.version); e != nil && e.isDecoded() {
 		if c, ok := e.decodedChange(objectKey{t.Kind(), r.id}); ok {
 			return c.New
 		}
 	}
-	return t.decode(r)
+	return t.objects.decode(r)
 }
 
 // Data returns an object in its encoded form, or nil if there is none. Nobody may change it.
@@ -82,7 +81,7 @@ func (t *AnyTable) Encode(tx ReadTx, id string) []byte {
 	case o == nil:
 		return nil
 	default:
-		return t.encode(o)
+		return t.objects.encode(o)
 	}
 }
 
@@ -169,7 +168,7 @@ func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 		return 0, err
 	}
 	value := indexValue(slices.Index(t.kept, x), by.value)
-	return v.root.keys.count(t, value+"\x00", value+"\x01"), nil
+	return v.root.keys.count(t.objects, value+"\x00", value+"\x01"), nil
 }
 
 // exact returns the index of a selector that is one exact value in an index.
@@ -277,13 +276,13 @@ func (t *AnyTable) nobodyHas(v view, at int, value string) bool {
 	switch over := v.over.(type) {
 	case nil:
 	case aheadView:
-		if len(over.byValue[tableValue{t, begin}]) > 0 {
+		if len(over.having(t.Kind(), begin)) > 0 {
 			return false
 		}
 	default:
 		return false
 	}
-	return !v.root.keys[t.position].HasPrefix(begin + "\x00")
+	return !v.root.keys.hasPrefix(t.objects, begin+"\x00")
 }
 
 // search yields the records with a value in an index or, with prefix, those with a value that begins with it.
@@ -309,7 +308,7 @@ func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[r
 	if !prefix {
 		begin += "\x00"
 	}
-	return t.recordsOf(v, v.root.keys.from(t, begin))
+	return t.recordsOf(v, v.root.keys.from(t.objects, begin))
 }
 
 // recordsOf yields the records that keys in an index refer to.
@@ -324,11 +323,11 @@ func (t *AnyTable) recordsOf(v view, keys iter.Seq[[]byte]) iter.Seq[record] {
 				if !p.covers(id) {
 					p = t.pageOf(v, id)
 				}
-				at, found := search(p.records, id)
-				if !found {
+				found := p.from(id)
+				if found == nil {
 					continue
 				}
-				rest = p.records[at:]
+				rest = found
 			}
 			if !yield(rest[0]) {
 				return

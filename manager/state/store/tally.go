@@ -1,6 +1,7 @@
 package store
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -16,30 +17,29 @@ type Classifier interface {
 // Tally returns how many objects are in each class. Only the first call reads the table: later ones cost as much as the changes since. The
 // result must not be changed. In a transaction, it is valid until the next change.
 func (t *AnyTable) Tally(tx ReadTx, by Classifier) map[any]int {
-	q := question{t, by}
+	q := question{table: t.objects, by: by}
 	switch tx := tx.(type) {
 	case *Tx:
-		if tx.ahead.tallies[q] == nil {
-			tx.ahead.tallies = with(tx.ahead.tallies, q, q.scan(tx))
-		}
-		return tx.ahead.tallies[q]
+		return tx.ahead.tallies.of(q, func() iter.Seq[state.Object] { return t.find(tx, All()) })
 	case readTx:
-		return tx.root.tallies.at(tx.root, q)
+		return tx.root.tallies.at(&tx.root.log, q, func() iter.Seq[state.Object] { return t.find(tx, All()) })
 	}
-	return q.scan(tx)
+	return q.scan(t.find(tx, All()))
 }
 
-// question is what a tally counts.
+// question is what a tally counts: the objects of a table, by their class.
 type question struct {
-	table *AnyTable
-	by    Classifier
+	table *tree
+	by    interface{ Class(o state.Object) any }
 }
 
+// tally has the number of objects in each class.
 type tally map[any]int
 
-func (q question) scan(tx ReadTx) tally {
+// scan counts all objects of the table.
+func (q question) scan(all iter.Seq[state.Object]) tally {
 	counts := tally{}
-	for o := range q.table.find(tx, All()) {
+	for o := range all {
 		counts[q.by.Class(o)]++
 	}
 	return counts
@@ -58,10 +58,21 @@ func (q question) follow(counts tally, c state.Change) {
 	}
 }
 
-// count follows a change of HEAD in its tallies.
-func (a *ahead) count(c state.Change) {
-	for q, counts := range a.tallies {
-		if q.table.config.Kind.Number == c.Kind {
+// headTallies has the tallies of HEAD, which follow each change. Only writers use it, under the write lock. The zero value is empty.
+type headTallies struct{ kept map[question]tally }
+
+// of returns a tally. Only the first call for a question asks for all objects.
+func (h *headTallies) of(q question, all func() iter.Seq[state.Object]) tally {
+	if h.kept[q] == nil {
+		h.kept = with(h.kept, q, q.scan(all()))
+	}
+	return h.kept[q]
+}
+
+// follow counts a change of HEAD.
+func (h *headTallies) follow(c state.Change) {
+	for q, counts := range h.kept {
+		if q.table.kind.Number == c.Kind {
 			q.follow(counts, c)
 		}
 	}
@@ -78,26 +89,28 @@ type rootTally struct {
 	counts   tally
 }
 
-// at returns the tally of a root, from that of an earlier one if the change log connects them.
-func (c *rootTallies) at(r *root, q question) tally {
+// at returns the tally at the end of a log. It begins with that of an earlier revision if the log connects them, and otherwise asks for
+// all objects.
+func (c *rootTallies) at(log *changeLog, q question, all func() iter.Seq[state.Object]) tally {
+	revision := log.last()
 	const keep = 4 // readers of different roots must not displace each other
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var best rootTally
 	for _, k := range c.kept[q] {
-		if k.revision >= max(best.revision, r.log.floor) && k.revision <= r.revision {
+		if k.revision >= max(best.revision, log.floor) && k.revision <= revision {
 			best = k
 		}
 	}
 	if best.counts == nil {
-		best.counts = q.scan(r.read())
-	} else if best.revision < r.revision {
+		best.counts = q.scan(all())
+	} else if best.revision < revision {
 		best.counts = maps.Clone(best.counts)
-		for change := range (Log{root: r, revision: r.revision}).changesOf(q.table, best.revision) {
+		for change := range log.changesOf(q.table, best.revision, revision) {
 			q.follow(best.counts, change.decode())
 		}
 	}
-	others := slices.DeleteFunc(c.kept[q], func(k rootTally) bool { return k.revision == r.revision })
-	c.kept = with(c.kept, q, slices.Insert(others[:min(len(others), keep-1)], 0, rootTally{r.revision, best.counts}))
+	others := slices.DeleteFunc(c.kept[q], func(k rootTally) bool { return k.revision == revision })
+	c.kept = with(c.kept, q, slices.Insert(others[:min(len(others), keep-1)], 0, rootTally{revision, best.counts}))
 	return best.counts
 }

@@ -57,28 +57,29 @@ func (t timesLeft) set(r holdfast.TimeLeft) {
 	t.byID.Set(r.ID, timeLeft{spec: r.SpecVersion, left: time.Duration(r.Nanoseconds)})
 }
 
-// after returns the records after a log entry, which has made some revisions and may have records of its own.
-func (t timesLeft) after(b *batch, done []*logEntry, records []holdfast.TimeLeft) timesLeft {
+// after returns the records after a log entry, which has made some revisions and may have records of its own. resource returns a
+// resource as it is after the entry.
+func (t timesLeft) after(done []*logEntry, own []holdfast.TimeLeft, resource func(id string) record) timesLeft {
 	var removed []string
 	for _, e := range done {
 		for i := range e.changes {
-			if c := &e.changes[i]; c.table == Resources.AnyTable && !c.now.exists() {
-				if _, ok := t.get(c.old.id); ok {
+			if c := &e.changes[i]; c.table.hasResources() && !c.now.exists() {
+				if t.has(c.old.id) {
 					removed = append(removed, c.old.id)
 				}
 			}
 		}
 	}
-	if len(removed)+len(records) == 0 {
+	if len(removed)+len(own) == 0 {
 		return t
 	}
 	next := t.clone()
 	for _, id := range removed {
 		next.byID.Delete(id)
 	}
-	for _, r := range records {
+	for _, r := range own {
 		// A record can overtake the transaction that it belongs to, and another leader may use that revision for another spec.
-		if spec, _ := specAt(b.get(Resources.AnyTable, r.ID).data); spec == r.SpecVersion || r.Nanoseconds == 0 {
+		if spec, _ := specAt(resource(r.ID).data); spec == r.SpecVersion || r.Nanoseconds == 0 {
 			next.set(r)
 		}
 	}
@@ -88,8 +89,27 @@ func (t timesLeft) after(b *batch, done []*logEntry, records []holdfast.TimeLeft
 // TimeLeft returns how much of a resource's time to live remained when a leader last recorded that. spec is the revision of the resource's
 // spec. ok is false if there is no record for that spec.
 func TimeLeft(tx ReadTx, id string, spec uint64) (left time.Duration, ok bool) {
-	r, ok := tx.view().root.timesLeft.get(id)
+	return tx.view().root.timesLeft.of(id, spec)
+}
+
+// of returns the time left for a resource whose spec is of a revision. ok is false if there is no record for that spec.
+func (t timesLeft) of(id string, spec uint64) (left time.Duration, ok bool) {
+	r, ok := t.get(id)
 	return r.left, ok && r.spec == spec
+}
+
+// has reports whether a resource has a record.
+func (t timesLeft) has(id string) bool {
+	_, ok := t.get(id)
+	return ok
+}
+
+// fill adds a record to a set that nobody reads yet.
+func (t *timesLeft) fill(r holdfast.TimeLeft) {
+	if t.byID == nil {
+		*t = t.clone()
+	}
+	t.set(r)
 }
 
 // SetTimeLeft records how much of a resource's time to live remains. It does nothing before FormatTimeLeft.
@@ -100,25 +120,39 @@ func (tx *Tx) SetTimeLeft(r *api.Resource, left time.Duration) {
 	if tx.root.format < FormatTimeLeft {
 		return
 	}
-	q := &tx.store.queue
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	tx.recorded = q.addRecord(tx.term, holdfast.TimeLeft{ID: r.ID, SpecVersion: r.Meta.SpecVersion.Index, Nanoseconds: int64(left)})
+	record := holdfast.TimeLeft{ID: r.ID, SpecVersion: r.Meta.SpecVersion.Index, Nanoseconds: int64(left)}
+	tx.recorded = tx.store.queue.setTimeLeft(tx.term, record)
 }
 
 // ClearTimeLeft is like SetTimeLeft, but removes the record. It writes nothing if there is no record.
 func (tx *Tx) ClearTimeLeft(id string) {
-	q := &tx.store.queue
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	// The root is loaded again under the lock: a record leaves the queue in the moment in which it enters the root.
-	if _, stored := tx.store.root.Load().timesLeft.get(id); stored || q.nextRecords.has(id) || q.proposedRecords.has(id) {
-		tx.recorded = q.addRecord(tx.term, holdfast.TimeLeft{ID: id})
+	isCommitted := func() bool { return tx.store.root.Load().timesLeft.has(id) }
+	if outcome := tx.store.queue.clearTimeLeft(tx.term, id, isCommitted); outcome != nil {
+		tx.recorded = outcome
 	}
 }
 
-// records are the times left that go into one log entry.
-type records struct {
+// setTimeLeft queues a record for the next entry, and returns its outcome.
+func (q *queue) setTimeLeft(term uint64, r holdfast.TimeLeft) *state.Outcome {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.addRecord(term, r)
+}
+
+// clearTimeLeft queues the removal of a record, and returns its outcome, or nil if there is no record. isCommitted looks for the record
+// in ROOT. It is called under the lock, because a record leaves the queue in the moment in which it enters ROOT.
+func (q *queue) clearTimeLeft(term uint64, id string, isCommitted func() bool) *state.Outcome {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	if isCommitted() || q.nextRecords.has(id) || q.proposedRecords.has(id) {
+		return q.addRecord(term, holdfast.TimeLeft{ID: id})
+	}
+	return nil
+}
+
+// timeRecords are the times left that go into one log entry.
+type timeRecords struct {
 	term     uint64
 	list     []holdfast.TimeLeft
 	position map[string]int // in list, by ID
@@ -126,7 +160,7 @@ type records struct {
 	isLast   bool // they are in the last proposal
 }
 
-func (r *records) has(id string) bool {
+func (r *timeRecords) has(id string) bool {
 	if r == nil {
 		return false
 	}
@@ -142,7 +176,7 @@ func (q *queue) addRecord(term uint64, r holdfast.TimeLeft) *state.Outcome {
 		return failed
 	}
 	if q.nextRecords == nil {
-		q.nextRecords = &records{term: term, position: map[string]int{}, outcome: state.NewOutcome()}
+		q.nextRecords = &timeRecords{term: term, position: map[string]int{}, outcome: state.NewOutcome()}
 	}
 	next := q.nextRecords
 	if i, ok := next.position[r.ID]; ok {
@@ -164,7 +198,7 @@ func (q *queue) takeRecords(term uint64) []holdfast.TimeLeft {
 }
 
 // endRecords sets the outcome of some records, which may be nil, and forgets them.
-func endRecords(r **records, err error) {
+func endRecords(r **timeRecords, err error) {
 	if *r != nil {
 		(*r).outcome.Set(err)
 		*r = nil

@@ -26,16 +26,16 @@ type SpecChange struct {
 
 // SpecChanges yields what is kept of the changes to the specs of a kind's objects, or of one object if id is not empty, in no order.
 func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
-	prefix := versionsIn(t.Kind())
+	earlier := l.root.versions.ofKind(t.Kind())
 	if id != "" {
-		prefix = versionsOf(t.Kind(), id)
+		earlier = l.root.versions.ofObject(t.Kind(), id)
 	}
 	return func(yield func(SpecChange) bool) {
 		made := func(id string, data []byte) bool {
 			revision, _ := specAt(data)
 			return revision > l.revision || yield(SpecChange{Table: t, ID: id, Revision: revision, data: data})
 		}
-		for v := range l.root.versions.from(prefix) {
+		for v := range earlier {
 			removal := SpecChange{Table: t, ID: v.ID, Revision: v.Until, data: v.Object, removal: v.Removal}
 			if !made(v.ID, v.Object) || v.Removal != nil && v.Until <= l.revision && !yield(removal) {
 				return
@@ -57,7 +57,7 @@ func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
 }
 
 // Name returns the name that the object had.
-func (c SpecChange) Name() string { return string(c.Table.name(c.data)) }
+func (c SpecChange) Name() string { return string(c.Table.objects.name(c.data)) }
 
 // Action returns what happened to the object.
 func (c SpecChange) Action() holdfast.Action {
@@ -82,7 +82,7 @@ func (c SpecChange) By() (actor, message string) {
 
 // Version returns the version that the change has made or removed. Its Until is only set for a removal.
 func (c SpecChange) Version() Version {
-	v := Version{Object: c.Table.decode(record{id: c.ID, data: c.Table.essence(c.data)})}
+	v := Version{Object: c.Table.objects.decode(record{id: c.ID, data: c.Table.objects.essence(c.data)})}
 	if c.removal != nil {
 		v.Until, v.Removal = c.Revision, c.removal
 	}

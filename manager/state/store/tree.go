@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	memdb "github.com/hashicorp/go-memdb"
+
+	"holdfast/internal/model/kinds"
+	"holdfast/manager/state"
 )
 
 const (
@@ -23,7 +26,17 @@ const (
 //
 // Pages never change. A writer reads the old pages in the state before its transaction, and never through the transaction
 // itself, which would make memdb copy its own nodes again.
-type tree struct{ table string }
+type tree struct {
+	table    string // in memdb
+	kind     *kinds.Kind
+	empty    func() state.Object
+	position int // among the tables of a store
+}
+
+// newTree describes a table of memdb that has the schema from PageSchema. empty returns an empty object of the kind.
+func newTree(name string, kind *kinds.Kind, empty func() state.Object, position int) *tree {
+	return &tree{table: name, kind: kind, empty: empty, position: position}
+}
 
 // page is a row. Its records are those between the key of the page before it, and its own.
 type page struct {
@@ -31,6 +44,7 @@ type page struct {
 	records []record
 }
 
+// pageSchema returns the schema of a table of memdb whose rows are pages.
 func pageSchema(table string) *memdb.TableSchema {
 	return &memdb.TableSchema{Name: table, Indexes: map[string]*memdb.IndexSchema{
 		indexPage: {Name: indexPage, Unique: true, Indexer: pageIndex{}},
@@ -38,7 +52,7 @@ func pageSchema(table string) *memdb.TableSchema {
 }
 
 // pages yields the pages from the one on that may have an ID.
-func (t tree) pages(txn *memdb.Txn, id string) iter.Seq[*page] {
+func (t *tree) pages(txn *memdb.Txn, id string) iter.Seq[*page] {
 	return func(yield func(*page) bool) {
 		rows, err := txn.LowerBound(t.table, indexPage, id)
 		if err != nil { // impossible: the schema is fixed. An empty table in its place would be taken for the cluster's state.
@@ -53,7 +67,7 @@ func (t tree) pages(txn *memdb.Txn, id string) iter.Seq[*page] {
 }
 
 // pageOf returns the page that an ID belongs to. An empty tree has none yet.
-func (t tree) pageOf(txn *memdb.Txn, id string) *page {
+func (t *tree) pageOf(txn *memdb.Txn, id string) *page {
 	for p := range t.pages(txn, id) {
 		return p
 	}
@@ -65,8 +79,17 @@ func search(records []record, id string) (at int, found bool) {
 }
 
 // get returns the record with an ID.
-func (t tree) get(txn *memdb.Txn, id string) record { return t.pageOf(txn, id).get(id) }
+func (t *tree) get(txn *memdb.Txn, id string) record { return t.pageOf(txn, id).get(id) }
 
+// from returns the record with an ID and all later ones of the page, or nil if the page does not have the ID.
+func (p *page) from(id string) []record {
+	if at, found := search(p.records, id); found {
+		return p.records[at:]
+	}
+	return nil
+}
+
+// get returns the record with an ID, which may not exist.
 func (p *page) get(id string) record {
 	if at, found := search(p.records, id); found {
 		return p.records[at]
@@ -75,7 +98,7 @@ func (p *page) get(id string) record {
 }
 
 // near returns the page that an ID belongs to. Mostly it is that of the ID before, since IDs follow one another.
-func (t tree) near(txn *memdb.Txn, before *page, id string) *page {
+func (t *tree) near(txn *memdb.Txn, before *page, id string) *page {
 	if before.covers(id) {
 		return before
 	}
@@ -88,7 +111,7 @@ func (p *page) covers(id string) bool {
 }
 
 // from yields the records whose ID is not below the given one.
-func (t tree) from(txn *memdb.Txn, id string) iter.Seq[record] {
+func (t *tree) from(txn *memdb.Txn, id string) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		at := -1 // in the first page
 		for p := range t.pages(txn, id) {
@@ -107,7 +130,7 @@ func (t tree) from(txn *memdb.Txn, id string) iter.Seq[record] {
 }
 
 // write writes changed records, one for each ID. Those without data are removed. before is the state before txn.
-func (t tree) write(before, txn *memdb.Txn, changed []record) error {
+func (t *tree) write(before, txn *memdb.Txn, changed []record) error {
 	slices.SortFunc(changed, func(a, b record) int { return strings.Compare(a.id, b.id) })
 	for len(changed) > 0 {
 		p := t.pageOf(before, changed[0].id)
@@ -152,7 +175,7 @@ func (p *page) with(changed []record) []record {
 }
 
 // replace writes the new records of a page, as several pages if there are too many.
-func (t tree) replace(txn *memdb.Txn, p *page, records []record) error {
+func (t *tree) replace(txn *memdb.Txn, p *page, records []record) error {
 	if len(records) == 0 && p.high != lastPage {
 		return txn.Delete(t.table, p)
 	}
@@ -174,12 +197,16 @@ func (t tree) replace(txn *memdb.Txn, p *page, records []record) error {
 
 // filler fills an empty tree with records in the order of their IDs. That is much faster than write.
 type filler struct {
-	tree    tree
+	tree    *tree
 	txn     *memdb.Txn
 	records []record // of the last page
 	last    string
 }
 
+// newFiller returns a filler that writes an empty table through a transaction.
+func (t *tree) newFiller(txn *memdb.Txn) *filler { return &filler{tree: t, txn: txn} }
+
+// add adds a record whose ID is above all earlier ones.
 func (f *filler) add(r record) error {
 	if r.id <= f.last {
 		return fmt.Errorf("%s %q appears twice, or out of order", f.tree.table, r.id)
@@ -193,7 +220,10 @@ func (f *filler) add(r record) error {
 	return nil
 }
 
-// flush writes the last page. The tree is complete after a flush with lastPage.
+// finish writes the last page, which completes the table.
+func (f *filler) finish() error { return f.flush(lastPage) }
+
+// flush writes the records so far as a page.
 func (f *filler) flush(high string) error {
 	err := f.txn.Insert(f.tree.table, &page{high, slices.Clone(f.records)})
 	f.records = f.records[:0]

@@ -70,6 +70,7 @@ type Tx struct {
 	changes  []state.Change
 	position map[objectKey]int // index in changes
 	ahead    *ahead
+	seen     overlay // the last result of overlay
 	undo     []undo
 	dropped  int // objects that were created and removed again
 	request  state.Request
@@ -84,11 +85,11 @@ type Tx struct {
 
 // undo is what was ahead of ROOT before a change.
 type undo struct {
-	table *AnyTable
-	key   objectKey
-	was   *newer
+	key objectKey
+	was *newer
 }
 
+// objectKey identifies an object.
 type objectKey struct {
 	kind holdfast.Kind
 	id   string
@@ -98,7 +99,7 @@ type objectKey struct {
 // the next revision.
 func (tx *Tx) Revision() uint64 { return tx.base }
 
-func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.ahead.view()} }
+func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.overlay()} }
 
 // Now returns the time of the transaction, which comes from the leader's clock. It is before the time of an earlier transaction only if a
 // clock was wrong by more than MaxSkew.
@@ -188,13 +189,13 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	if c.New == nil {
 		next.last = c.Old.GetMeta().Generation
 	}
-	was := tx.ahead.set(t, key, next)
+	was := tx.ahead.set(key, next)
 	i, isRepeated := tx.position[key]
 	if !isRepeated { // the versions between the first and the last are not kept
-		tx.undo = append(tx.undo, undo{t, key, was})
+		tx.undo = append(tx.undo, undo{key, was})
 	}
 	if isRepeated {
-		tx.ahead.count(c)
+		tx.ahead.tallies.follow(c)
 		tx.changes[i].New = c.New
 		if tx.changes[i].Old == nil && c.New == nil {
 			tx.dropped++
@@ -212,17 +213,17 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 	}
 	tx.position[key] = len(tx.changes)
 	tx.changes = append(tx.changes, c)
-	tx.ahead.count(c)
+	tx.ahead.tallies.follow(c)
 	return nil
 }
 
 // discard undoes all changes on HEAD.
 func (tx *Tx) discard() {
 	for _, c := range tx.changes {
-		tx.ahead.count(state.Change{Kind: c.Kind, Old: c.New, New: c.Old})
+		tx.ahead.tallies.follow(state.Change{Kind: c.Kind, Old: c.New, New: c.Old})
 	}
 	for _, u := range slices.Backward(tx.undo) {
-		tx.ahead.put(u.table, u.key, u.was)
+		tx.ahead.put(u.key, u.was)
 	}
 }
 
@@ -261,7 +262,10 @@ func Timestamp(t time.Time) *types.Timestamp {
 }
 
 // Time converts an object's timestamp to a time, and nil to the zero time.
-func Time(t *types.Timestamp) time.Time {
+func Time(t *types.Timestamp) time.Time { return timeOfStamp(t) }
+
+// timeOfStamp converts a stored timestamp to a time, and nil to the zero time.
+func timeOfStamp(t *types.Timestamp) time.Time {
 	if t == nil {
 		return time.Time{}
 	}

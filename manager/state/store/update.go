@@ -31,39 +31,16 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	if s.opts.Full != nil && s.queue.full() {
 		s.opts.Full()
 	}
+
 	var slow checks
 	for began := s.measured(); ; {
-		run, err := s.atHead(ctx, func(tx *Tx) (*pending, error) {
-			before := Clusters.Get(tx, s.opts.ClusterID)
-			tx.checks = &slow
-			err := fn(tx)
-			changelist := tx.changelist()
-			// The check also comes after an error, with which dry runs end, and changes that go to other managers.
-			if check := tx.request.Check; check != nil {
-				if refusal := check(changelist); refusal != nil {
-					err, slow.todo = refusal, nil
-				}
-			}
-			if err != nil || len(changelist) == 0 || len(slow.todo) > 0 {
-				return nil, err
-			}
-			if err := s.admit(tx, before, changelist); err != nil {
-				return nil, err
-			}
-			actions := tx.storeActions(changelist)
-			return s.propose(tx, changelist, actions)
-		})
+		r, err := s.runOnHead(ctx, fn, &slow)
 		if err != nil {
 			return Result{}, err
 		}
-		if len(slow.todo) > 0 {
-			if err := slow.run(ctx, s); err != nil {
-				return Result{}, err
-			}
-			continue
-		}
-		run.began, run.ran = began, s.measured()
-		res, again, err := s.awaitApply(ctx, run)
+		r.times.began, r.times.ran = began, s.measured()
+
+		res, again, err := s.await(ctx, &r, &slow)
 		if again {
 			continue
 		}
@@ -72,6 +49,175 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 		}
 		return res, err
 	}
+}
+
+// run is the result of the part of Update that holds the write lock. Its outcome says which of the other fields is set.
+type run struct {
+	outcome outcome
+
+	proposal *pending
+	retry    retry
+	reading  reading
+
+	times struct{ began, locked, ran time.Time } // when each of the Stages began
+}
+
+// outcome says how a run has ended.
+type outcome int
+
+const (
+	noRoom      outcome = iota // the queue was full, so the function did not run
+	retried                    // the request is known, so the function did not run
+	needsChecks                // the function has asked for checks that are too slow for the write lock
+	onlyRead                   // the function has failed or changed nothing
+	proposed                   // the transaction is in the queue
+)
+
+// retry is a request that has been carried out before.
+type retry struct {
+	first   *holdfast.RequestRecord
+	waiting *pending // the first one's transaction, if that is not committed yet
+	digest  []byte   // of the retry
+}
+
+// reading is what a function has read, and what it has made of that. It is valid only after confirm.
+type reading struct {
+	term     uint64
+	revision uint64
+	resets   int      // how often HEAD was reset to ROOT before
+	newest   *pending // the last uncommitted transaction on HEAD, or nil
+
+	err      error
+	recorded *state.Outcome // see Tx
+}
+
+// runOnHead takes the steps that need the write lock: it recognizes a retry, runs fn, admits the changes and proposes them.
+func (s *MemoryStore) runOnHead(ctx context.Context, fn func(*Tx) error, slow *checks) (r run, err error) {
+	if err := s.queue.waitRoom(ctx, s.wait); err != nil {
+		return run{}, err
+	}
+	if ctx.Err() != nil {
+		return run{}, nothingDone(ctx)
+	}
+	req := state.RequestFrom(ctx)
+	req.Digest = bytes.Clone(req.Digest) // the caller may reuse the slice
+
+	s.lock()
+	defer s.unlock()
+
+	// Lost takes no write lock, so it leaves HEAD in place, with the changes of the transactions that it has failed.
+	h := s.head
+	if h == nil || !s.queue.leads(h.term) {
+		return run{}, errNotLeading("this manager is not the leader")
+	}
+	if s.queue.full() {
+		return run{outcome: noRoom}, nil
+	}
+	r = run{outcome: onlyRead, reading: reading{term: h.term, revision: h.revision}}
+	r.times.locked = s.measured()
+	r.reading.newest, r.reading.resets = s.queue.newest()
+
+	// Apply publishes without the write lock. The transaction must read this very root: HEAD forgets what it has, so an earlier root
+	// would lack committed changes.
+	root := s.root.Load()
+	if !h.ahead.follow(root.position) {
+		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
+	}
+
+	isNew, err := s.recognize(req, &r)
+	if err != nil || !isNew {
+		return r, err
+	}
+
+	tx := s.begin(root, req, slow)
+	defer func() {
+		if r.outcome != proposed {
+			tx.discard()
+		}
+	}()
+	r.proposal, r.reading.err = s.transact(tx, fn)
+	r.reading.recorded = tx.recorded
+
+	switch {
+	case errors.Is(r.reading.err, errLost):
+		return run{}, errNotLeading(errLost.Error())
+	case r.proposal != nil:
+		r.outcome = proposed
+	case len(slow.todo) > 0:
+		r.outcome = needsChecks
+	}
+	return r, nil
+}
+
+// lock takes the write lock for a writer.
+func (s *MemoryStore) lock() {
+	s.mu.Lock()
+	s.writers++
+	s.writer.Store(s.writers)
+}
+
+func (s *MemoryStore) unlock() {
+	s.writer.Store(0)
+	s.mu.Unlock()
+}
+
+// recognize reports whether a request must be carried out. If not, it completes the run.
+func (s *MemoryStore) recognize(req state.Request, r *run) (isNew bool, _ error) {
+	if req.ID == "" {
+		return true, nil
+	}
+	seen, err := wire.ParseRequestID(req.ID)
+	if err != nil {
+		return false, err
+	}
+
+	if waiting, first := s.known(req, seen); first != nil {
+		r.outcome, r.retry = retried, retry{first: first, waiting: waiting, digest: req.Digest}
+		return false, nil
+	}
+
+	// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new and
+	// run twice.
+	newer, err := s.checkRequest(req.ID, seen, s.head.revision)
+	r.reading.err = newer // wrong if this member no longer leads: confirm checks that
+	return newer == nil && err == nil, err
+}
+
+// begin returns a transaction on HEAD, which is ahead of a root.
+func (s *MemoryStore) begin(root *root, req state.Request, slow *checks) *Tx {
+	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
+		req.Origin = holdfast.Origin_ORIGIN_UNKNOWN
+	}
+
+	h := s.head
+	now, distrusted := s.stamp(h)
+	return &Tx{
+		txn: root.reader(), root: root, ahead: &h.ahead,
+		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
+		distrusted: distrusted, store: s, checks: slow,
+	}
+}
+
+// transact runs fn, admits its changes and proposes them. It returns nil if there is nothing to propose.
+func (s *MemoryStore) transact(tx *Tx, fn func(*Tx) error) (*pending, error) {
+	before := Clusters.Get(tx, s.opts.ClusterID)
+	err := fn(tx)
+	changelist := tx.changelist()
+
+	// The check also comes after an error, with which dry runs end, and changes that go to other managers.
+	if check := tx.request.Check; check != nil {
+		if refusal := check(changelist); refusal != nil {
+			err, tx.checks.todo = refusal, nil
+		}
+	}
+	if err != nil || len(changelist) == 0 || len(tx.checks.todo) > 0 {
+		return nil, err
+	}
+
+	if err := s.admit(tx, before, changelist); err != nil {
+		return nil, err
+	}
+	return s.propose(tx, changelist, tx.storeActions(changelist))
 }
 
 // admit applies the rules that can refuse any transaction. before is the cluster object as it was before the transaction.
@@ -95,119 +241,35 @@ func (s *MemoryStore) measured() (now time.Time) {
 	return now
 }
 
-// awaitApply waits for the outcome of a run. again is true if the state that it read was discarded, so that it has to be repeated.
-func (s *MemoryStore) awaitApply(ctx context.Context, run run) (res Result, again bool, err error) {
-	switch {
-	case run.full: // other writers filled the queue since waitRoom
+// await waits for the result of a run. again is true if the run has to be repeated.
+func (s *MemoryStore) await(ctx context.Context, r *run, slow *checks) (res Result, again bool, err error) {
+	switch r.outcome {
+	case noRoom: // other writers have filled the queue since the wait for room
 		return Result{}, true, nil
-	case run.queue(ctx):
-		res, err = run.early()
-		return res, false, err
-	case run.replay != nil:
-		res, err = s.replay(ctx, run)
-		return res, false, err
-	case run.transaction != nil:
-		res, err = s.commit(ctx, run)
-		return res, false, err
+	case needsChecks:
+		err = slow.run(ctx, s)
+		return Result{}, err == nil, err
 	}
-	if again, err := s.confirm(ctx, run, func() error { return s.opts.Proposer.ReadIndex(ctx) }); again || err != nil {
-		return Result{}, again, err
+
+	isDeferred := r.handToQueued(ctx)
+	switch {
+	case isDeferred:
+		res, err = r.early()
+	case r.outcome == retried:
+		res, err = s.replay(ctx, r.retry)
+	case r.outcome == proposed:
+		res, err = s.commit(ctx, r)
+	default:
+		again, err = s.confirm(ctx, r.reading, func() error { return s.opts.Proposer.ReadIndex(ctx) })
+		if !again && err == nil {
+			res, err = Result{Revision: r.reading.revision}, r.reading.err
+		}
 	}
-	return Result{Revision: run.revision}, false, run.err
-}
-
-// run is the result of the part of Update that holds the write lock. transaction is set if there is a transaction,
-// replay if the request is already known, and neither if fn failed or changed nothing.
-type run struct {
-	full        bool // the queue is full: fn did not run
-	transaction *pending
-	replay      *holdfast.RequestRecord
-	digest      []byte
-	term        uint64
-	revision    uint64         // that fn read
-	resets      int            // how often HEAD was reset to ROOT before fn ran
-	dependsOn   *pending       // the uncommitted transaction that the result depends on, or nil
-	err         error          // fn's error
-	recorded    *state.Outcome // see Tx
-
-	began, locked, ran time.Time // when each of the Stages began
+	return res, again, err
 }
 
 // errLost is the error of a transaction that could not be proposed.
 var errLost = errors.New("leadership was lost before the write was proposed")
-
-// atHead calls transact with the write lock, unless the request is known. It takes the changes back if nothing was proposed.
-func (s *MemoryStore) atHead(ctx context.Context, transact func(*Tx) (*pending, error)) (r run, err error) {
-	if err := s.queue.waitRoom(ctx, s.wait); err != nil {
-		return run{}, err
-	}
-	if ctx.Err() != nil {
-		return run{}, nothingDone(ctx)
-	}
-	req := state.RequestFrom(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.writers++
-	s.writer.Store(s.writers)
-	defer s.writer.Store(0)
-	h := s.head
-	// Lost takes no write lock, so it leaves HEAD in place, with the changes of the transactions that it has failed.
-	if h == nil || !s.queue.leads(h.term) {
-		return run{}, errNotLeading("this manager is not the leader")
-	}
-	if s.queue.full() {
-		return run{full: true}, nil
-	}
-	req.Digest = bytes.Clone(req.Digest) // the caller may reuse the slice
-	r = run{term: h.term, revision: h.revision, digest: req.Digest, locked: s.measured()}
-	r.dependsOn, r.resets = s.queue.newest()
-	// Apply publishes without the write lock. The transaction must read this very root: follow drops from ahead what it has, so an
-	// earlier root would lack committed changes.
-	root := s.root.Load()
-	if !h.ahead.follow(root.position) {
-		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
-	}
-	if req.ID != "" {
-		seen, err := wire.ParseRequestID(req.ID)
-		if err != nil {
-			return run{}, err
-		}
-		if p, record := s.known(req, seen); record != nil {
-			r.dependsOn, r.replay = p, record
-			return r, nil
-		}
-		// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new
-		// and run twice.
-		newer, err := s.checkRequest(req.ID, seen, h.revision)
-		if err != nil {
-			return run{}, err
-		}
-		r.err = newer
-		if newer != nil {
-			return r, nil // wrong if this member no longer leads: confirm checks that
-		}
-	}
-	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
-		req.Origin = holdfast.Origin_ORIGIN_UNKNOWN
-	}
-	now, distrusted := s.stamp(h)
-	tx := &Tx{
-		txn: root.reader(), root: root, ahead: &h.ahead,
-		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
-		distrusted: distrusted, store: s,
-	}
-	defer func() {
-		if r.transaction == nil {
-			tx.discard()
-		}
-	}()
-	r.transaction, r.err = transact(tx)
-	if errors.Is(r.err, errLost) {
-		return run{}, errNotLeading(errLost.Error())
-	}
-	r.recorded = tx.recorded
-	return r, nil
-}
 
 // known returns the record of a request that is committed or waiting, and its transaction if it is waiting. The queue
 // must be checked first: a transaction is in the root's table before it leaves the queue.
@@ -237,8 +299,7 @@ func (s *MemoryStore) checkRequest(id string, seen, head uint64) (newer, err err
 // propose encodes actions as a transaction, queues that for raft, and moves HEAD past it. The caller holds the write lock.
 func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pending, error) {
 	h := s.head
-	e := &logEntry{revision: h.revision + 1, term: h.term, at: tx.at, provenance: newProvenance(s.opts.NewTxnID(), h.txnID, tx.request)}
-	e.recent.Store(&changes)
+	e := proposedEntry(s.opts.NewTxnID(), h.position, h.term, tx.at, tx.request, changes)
 	t := e.header()
 	t.Followed = tx.followed
 	t.Changes = make([]holdfast.ObjectChange, len(changes))
@@ -246,12 +307,11 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 		t.Format = max(t.Format, raisedFormat(c))
 		t.Changes[i] = holdfast.ObjectChange(actions[i])
 	}
-	p := &pending{entry: e, made: t, outcome: state.NewOutcome()}
-	var err error
-	if p.raw, err = t.Marshal(); err != nil {
-		return nil, fmt.Errorf("encode transaction: %w", err)
+
+	p, err := newPending(e, t)
+	if err != nil {
+		return nil, err
 	}
-	e.size = len(p.raw)
 	if e.size > MaxTransactionBytes {
 		return nil, &errkind.Error{
 			Kind: errkind.Limit, Max: "4 MiB",
@@ -259,12 +319,12 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 			Hint: "split it into smaller transactions",
 		}
 	}
-	if !s.queue.push(p) {
+
+	isQueued := s.queue.push(p)
+	if !isQueued {
 		return nil, errLost
 	}
-	h.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
-	h.ahead.log = append(h.ahead.log, step{h.position, tx.keys()})
-	h.usage.follow(changes)
+	h.advance(position{revision: t.Revision, txnID: t.ID, at: e.time()}, changes, tx.keys())
 	return p, nil
 }
 
@@ -278,16 +338,17 @@ func (e *logEntry) header() *holdfast.Transaction {
 }
 
 // commit waits for the outcome of a run's transaction, and reports how long it took.
-func (s *MemoryStore) commit(ctx context.Context, r run) (Result, error) {
-	res, err := s.await(ctx, r.transaction)
+func (s *MemoryStore) commit(ctx context.Context, r *run) (Result, error) {
+	res, err := s.awaitCommit(ctx, r.proposal)
 	if err == nil && s.opts.Committed != nil {
-		s.opts.Committed(Stages{Wait: r.locked.Sub(r.began), Run: r.ran.Sub(r.locked), Replicate: s.measured().Sub(r.ran)})
+		t := &r.times
+		s.opts.Committed(Stages{Wait: t.locked.Sub(t.began), Run: t.ran.Sub(t.locked), Replicate: s.measured().Sub(t.ran)})
 	}
 	return res, err
 }
 
-// await blocks until the outcome of a transaction is known, or ctx ends.
-func (s *MemoryStore) await(ctx context.Context, p *pending) (Result, error) {
+// awaitCommit blocks until the outcome of a transaction is known, or ctx ends.
+func (s *MemoryStore) awaitCommit(ctx context.Context, p *pending) (Result, error) {
 	outcome, known := p.outcome.Known()
 	if !known {
 		s.wait(ctx, p.outcome.Done(), nil)
@@ -299,7 +360,7 @@ func (s *MemoryStore) await(ctx context.Context, p *pending) (Result, error) {
 	case outcome != nil:
 		return Result{}, outcome
 	}
-	return p.result(), nil
+	return resultOf(p), nil
 }
 
 // wait makes sure that all transactions in the queue are proposed, which may not be so before Settle, and waits.
@@ -308,16 +369,16 @@ func (s *MemoryStore) wait(ctx context.Context, first, second <-chan struct{}) {
 	s.opts.Wait(ctx, first, second)
 }
 
-func (p *pending) result() Result { return Result{Revision: p.entry.revision, IDs: p.entry.ids()} }
+func resultOf(p *pending) Result { return Result{Revision: p.entry.revision, IDs: p.entry.ids()} }
 
 // replay returns the outcome of the first run of a request.
-func (s *MemoryStore) replay(ctx context.Context, r run) (Result, error) {
-	known := r.replay
+func (s *MemoryStore) replay(ctx context.Context, r retry) (Result, error) {
+	known := r.first
 	if !bytes.Equal(known.Digest, r.digest) {
 		return Result{}, wire.ReusedID(known.Revision)
 	}
-	if r.dependsOn != nil {
-		if _, err := s.await(ctx, r.dependsOn); err != nil {
+	if r.waiting != nil {
+		if _, err := s.awaitCommit(ctx, r.waiting); err != nil {
 			return Result{}, err
 		}
 	}
@@ -327,9 +388,9 @@ func (s *MemoryStore) replay(ctx context.Context, r run) (Result, error) {
 
 // confirm makes sure that an fn that failed or changed nothing has read valid state: what it read is committed, and this
 // member still led when fn ran. again is true if the state was discarded. read is the proposer's ReadIndex, called after fn.
-func (s *MemoryStore) confirm(ctx context.Context, r run, read func() error) (again bool, err error) {
-	if r.dependsOn != nil {
-		if _, err := s.await(ctx, r.dependsOn); err != nil {
+func (s *MemoryStore) confirm(ctx context.Context, r reading, read func() error) (again bool, err error) {
+	if r.newest != nil {
+		if _, err := s.awaitCommit(ctx, r.newest); err != nil {
 			if ctx.Err() != nil {
 				return false, nothingDone(ctx)
 			}

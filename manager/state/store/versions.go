@@ -40,6 +40,7 @@ const (
 	byRemoval = "r"
 )
 
+// newVersions returns a set without versions.
 func newVersions() versions {
 	const degree = 16 // as for indexes
 	return versions{byKey: btree.NewMap[string, kept](degree), used: map[budget]int{}}
@@ -55,7 +56,7 @@ func versionsIn(kind holdfast.Kind) string { return byObject + ordered(uint64(ki
 func versionsOf(kind holdfast.Kind, id string) string { return versionsIn(kind) + id + "\x00" }
 
 func keysOf(v *holdfast.StoredVersion, b budget) []string {
-	keys := []string{versionsOf(v.Kind, v.ID) + ordered(v.Number), b.keys() + ageOf(v)}
+	keys := []string{versionKey(v), b.keys() + ageOf(v)}
 	if v.Removal != nil {
 		keys = append(keys, removalOf(v))
 	}
@@ -69,6 +70,7 @@ func removalOf(v *holdfast.StoredVersion) string {
 	return byRemoval + ageOf(v)
 }
 
+// add adds a version. A set that readers can see must be changed through an editor instead.
 func (s *versions) add(v *holdfast.StoredVersion) {
 	b, size := budgetOf(v), v.Size()
 	for _, key := range keysOf(v, b) {
@@ -130,12 +132,19 @@ func (e *versionEditor) edit() *versions {
 	return &e.versions
 }
 
-// follow keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
-func (e *versionEditor) follow(c change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
-	if c.table.config.Kind.Passing || !c.old.exists() {
+// followAll keeps what a revision replaces or removes. t is its transaction.
+func (e *versionEditor) followAll(revision *logEntry, t *holdfast.Transaction, limits *holdfast.VersionLimits) {
+	for i, c := range revision.changes {
+		e.keep(c, t, t.Changes[i].Purge, limits)
+	}
+}
+
+// keep keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
+func (e *versionEditor) keep(c change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
+	if c.table.kind.Passing || !c.old.exists() {
 		return
 	}
-	kind, id, number := c.table.config.Kind.Number, c.old.id, generation(c.old.data)
+	kind, id, number := c.table.kind.Number, c.old.id, generation(c.old.data)
 	if purge && !c.now.exists() {
 		e.forget(kind, id)
 		return
@@ -165,9 +174,9 @@ func (e *versionEditor) forget(kind holdfast.Kind, id string) {
 }
 
 // trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
-// whether there is an object now. format is the cluster's.
-func (e *versionEditor) trim(limits *holdfast.VersionLimits, format uint32, now time.Time, exists func(holdfast.Kind, string) bool) {
-	if limit := int(limits.Bytes); format >= FormatResources { //nolint:gosec // limited by the rules for the cluster's spec
+// whether there is an object now. isPerKind says whether each kind has the limit for itself.
+func (e *versionEditor) trim(limits *holdfast.VersionLimits, isPerKind bool, now time.Time, exists func(holdfast.Kind, string) bool) {
+	if limit := int(limits.Bytes); isPerKind { //nolint:gosec // limited by the rules for the cluster's spec
 		e.trimEach(limit)
 	} else {
 		e.trimTogether(limit)
@@ -220,14 +229,47 @@ func (s *MemoryStore) idleVersionLimits() *holdfast.VersionLimits {
 // hasOverdueVersions reports whether a compaction would forget the versions of a removed object.
 func (s *MemoryStore) hasOverdueVersions() bool {
 	r := s.root.Load()
-	oldest := r.versions.first(byRemoval)
+	oldest := r.versions.oldestRemoval()
 	return oldest != nil && isOverdue(oldest, s.idleVersionLimits(), r.at)
 }
+
+// oldestRemoval returns the version that the earliest removal has ended, or nil.
+func (s *versions) oldestRemoval() *holdfast.StoredVersion { return s.first(byRemoval) }
+
+// all yields all versions, in the order of their keys.
+func (s *versions) all() iter.Seq[*holdfast.StoredVersion] { return s.from(byObject) }
+
+// ofKind yields the versions of a kind's objects, by ID and number.
+func (s *versions) ofKind(kind holdfast.Kind) iter.Seq[*holdfast.StoredVersion] {
+	return s.from(versionsIn(kind))
+}
+
+// ofObject yields the versions of an object, oldest first.
+func (s *versions) ofObject(kind holdfast.Kind, id string) iter.Seq[*holdfast.StoredVersion] {
+	return s.from(versionsOf(kind, id))
+}
+
+// Count returns the number of versions.
+func (s *versions) Count() int { return s.count }
+
+// Bytes returns the size of all versions.
+func (s *versions) Bytes() int { return s.bytes }
+
+// versionKey returns text that sorts versions by kind, ID and number.
+func versionKey(v *holdfast.StoredVersion) string {
+	return versionsOf(v.Kind, v.ID) + ordered(v.Number)
+}
+
+// editor returns an editor that begins with these versions, and never changes them.
+func (s *versions) editor() versionEditor { return versionEditor{versions: *s} }
+
+// result returns the versions after all edits.
+func (e *versionEditor) result() versions { return e.versions }
 
 // isOverdue reports whether the removal that ended a version was too long ago.
 func isOverdue(v *holdfast.StoredVersion, limits *holdfast.VersionLimits, now time.Time) bool {
 	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
-	return now.Sub(Time(v.Removal.At)) > longest
+	return now.Sub(timeOfStamp(v.Removal.At)) > longest
 }
 
 // The numbers of fields that all kinds have.
@@ -254,11 +296,14 @@ func generation(data []byte) uint64 {
 	return f.Varint
 }
 
+// hasResources reports whether this is the table of resources.
+func (t *tree) hasResources() bool { return t.kind.Number == holdfast.Kind_KIND_RESOURCE }
+
 // hasSpec reports whether the kind has a spec, and not only annotations.
-func (t *AnyTable) hasSpec() bool { return strings.HasPrefix(t.config.Kind.Annotations, "spec.") }
+func (t *tree) hasSpec() bool { return strings.HasPrefix(t.kind.Annotations, "spec.") }
 
 // name returns the name in the annotations of an encoded object.
-func (t *AnyTable) name(data []byte) []byte {
+func (t *tree) name(data []byte) []byte {
 	annotations := part(data, fieldSpec)
 	if t.hasSpec() {
 		annotations = part(annotations, fieldFirst)
@@ -267,15 +312,15 @@ func (t *AnyTable) name(data []byte) []byte {
 }
 
 // essence returns an encoded object without its status: only the ID, the meta and the spec.
-func (t *AnyTable) essence(data []byte) []byte {
+func (t *tree) essence(data []byte) []byte {
 	hasSpec := t.hasSpec()
-	if !hasSpec && (t.derived == nil || part(data, fieldResourceStatus) == nil) {
+	if !hasSpec && (!t.hasResources() || part(data, fieldResourceStatus) == nil) {
 		return data
 	}
 	var short []byte
 	for f, err := range protofield.All(data) {
 		if err != nil { // impossible: the leader encoded it
-			panic(fmt.Sprintf("store: decode a %s: %v", t.Noun(), err))
+			panic(fmt.Sprintf("store: decode a %s: %v", t.kind.Noun, err))
 		}
 		if f.Number <= fieldSpec || !hasSpec && f.Number != fieldResourceStatus {
 			short = append(short, f.Raw...)

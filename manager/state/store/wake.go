@@ -17,20 +17,27 @@ type KindSet uint64
 func Kinds(kinds ...holdfast.Kind) KindSet {
 	var set KindSet
 	for _, k := range kinds {
-		set |= bit(k)
+		set |= KindSet(bit(k))
 	}
 	return set
 }
 
-// bit returns the bit of a kind. No two kinds share one: SwarmKit's numbers are small, and ours start at 1000.
-func bit(k holdfast.Kind) KindSet { return 1 << (uint(k) % 64) }
-
 // Has reports whether a kind is in the set.
-func (s KindSet) Has(k holdfast.Kind) bool { return s&bit(k) != 0 }
+func (s KindSet) Has(k holdfast.Kind) bool { return kindMask(s).has(k) }
 
-func kindsOf(changes []change) (set KindSet) {
-	for i := range changes {
-		set |= bit(changes[i].table.config.Kind.Number)
+// kindMask is a set of kinds of objects. The zero value is the empty set.
+type kindMask uint64
+
+// bit returns the set with one kind. No two kinds share a bit: SwarmKit's numbers are small, and ours start at 1000.
+func bit(k holdfast.Kind) kindMask { return 1 << (uint(k) % 64) }
+
+// has reports whether a kind is in the set.
+func (s kindMask) has(k holdfast.Kind) bool { return s&bit(k) != 0 }
+
+// changedKinds returns the kinds of the entry's changes.
+func (e *logEntry) changedKinds() (set kindMask) {
+	for i := range e.changes {
+		set |= bit(e.changes[i].table.kind.Number)
 	}
 	return set
 }
@@ -169,9 +176,9 @@ func (s *sleepers) remove(w *Waker) {
 // committed wakes all whose interest includes one of the entry's changes.
 func (s *sleepers) committed(e *logEntry) {
 	for i := range e.changes {
-		s.note(e.changes[i].table.config.Kind.Number, e.revision)
+		s.note(e.changes[i].table.kind.Number, e.revision)
 	}
-	kinds := kindsOf(e.changes)
+	kinds := KindSet(e.changedKinds())
 	for set, wakers := range s.byKinds {
 		if set&kinds != 0 {
 			s.wakeAll(wakers, e.revision, objectKey{}) // trackers wait only for values
@@ -179,8 +186,8 @@ func (s *sleepers) committed(e *logEntry) {
 	}
 	for i := range e.changes {
 		c := &e.changes[i]
-		for index, byValue := range s.byValue[c.table.Kind()] {
-			for _, value := range e.values(i, index) {
+		for index, byValue := range s.byValue[c.table.kind.Number] {
+			for _, value := range e.values(i, tables[c.table.position].index(index)) {
 				s.wakeAll(byValue[value], e.revision, c.key())
 			}
 		}
@@ -205,18 +212,9 @@ func (s *sleepers) note(kind holdfast.Kind, revision uint64) {
 func (s *sleepers) replaced(was uint64, next *root) {
 	s.changed = nil
 	for _, t := range tables {
-		s.note(t.Kind(), next.log.floor)
-		for _, b := range next.log.blocks {
-			if b.kinds.Has(t.Kind()) {
-				s.note(t.Kind(), b.last())
-			}
-		}
+		s.note(t.Kind(), next.log.lastChangeTo(t.Kind()))
 	}
-	for _, e := range next.log.tail {
-		for i := range e.changes {
-			s.note(e.changes[i].table.config.Kind.Number, e.revision)
-		}
-	}
+
 	var all []*Waker
 	for _, wakers := range s.byKinds {
 		all = slices.AppendSeq(all, maps.Keys(wakers))

@@ -155,12 +155,12 @@ func (t *AnyTable) checkName(tx *Tx, o state.Object) error {
 func (t *AnyTable) having(tx *Tx, index, value string) iter.Seq[string] {
 	begin := indexValue(slices.IndexFunc(t.kept, func(f *field) bool { return f.Name == index }), value)
 	return func(yield func(string) bool) {
-		for _, id := range tx.ahead.byValue[tableValue{t, begin}] {
+		for _, id := range tx.ahead.having(t.Kind(), begin) {
 			if !yield(id) {
 				return
 			}
 		}
-		for key := range tx.root.keys.from(t, begin+"\x00") {
+		for key := range tx.root.keys.from(t.objects, begin+"\x00") {
 			if id := string(idIn(key)); tx.ahead.at(objectKey{t.Kind(), id}) == nil && !yield(id) {
 				return
 			}
@@ -175,7 +175,7 @@ func CountHeld(tx ReadTx, field, prefix string) (n uint64) {
 		if at < 0 {
 			continue
 		}
-		for range tx.view().root.keys.from(t, indexValue(at, prefix)) {
+		for range tx.view().root.keys.from(t.objects, indexValue(at, prefix)) {
 			n++
 		}
 	}
