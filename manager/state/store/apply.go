@@ -8,6 +8,11 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/batch"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/pipeline"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/versions"
 )
 
 // Apply applies committed entries, in the order of the log. The result depends only on the entries and the state before
@@ -43,44 +48,13 @@ func (s *MemoryStore) Apply(entries []state.Committed) error {
 	return nil
 }
 
-// failEarlierTerms fails the waiting transactions of earlier terms, and discards a HEAD of an earlier term. An entry of
-// a later term is applied, so transactions that were not committed before it never will be.
-func (s *MemoryStore) failEarlierTerms(term uint64) {
-	s.mu.Lock()
-	if s.head != nil && s.head.term < term {
-		s.head = nil
-	}
-	s.mu.Unlock()
-	s.queue.failBefore(term)
-}
-
-// acceptWrites accepts writes once the first entry of this leader's term is applied. It takes the write lock only for
-// that entry, since a running writer must not delay commits.
-func (s *MemoryStore) acceptWrites(term uint64) {
-	opens := s.queue.open(term)
-	if !opens {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.head == nil || s.head.term < term {
-		s.resetHead(term, errNotLeading("a new Raft term began"))
-	}
-}
-
-// resetHead sets HEAD to ROOT and fails all waiting transactions. The caller holds the write lock.
-func (s *MemoryStore) resetHead(term uint64, why error) {
-	s.queue.reset(why)
-	s.head = s.headAtRoot(term)
-}
-
 // applyEntry applies an entry's transactions to next, and publishes next.
 func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 	entry, err := openEntry(e.Data)
 	if err != nil {
 		return err
 	}
-	transactions, err := s.queue.decode(entry.Transactions)
+	transactions, err := s.queue.Decode(entry.Transactions)
 	if err != nil {
 		return err
 	}
@@ -99,9 +73,9 @@ func (s *MemoryStore) applyEntry(next *root, e state.Committed) error {
 		return err
 	}
 
-	s.queue.commit(&entry, e.Term, a.kept, func() { s.publish(next, a.done...) })
+	s.queue.Commit(&entry, e.Term, a.kept, func() { s.publish(next, a.done...) })
 	if entry.Compact > 0 {
-		s.queue.compacted(next.log.floor)
+		s.queue.Compacted(next.log.Floor())
 	}
 	for _, t := range a.refused {
 		s.refuse(t, e.Term)
@@ -118,52 +92,52 @@ type applying struct {
 	entry *holdfast.Entry
 	next  *root
 
-	batch    batch
-	versions versionEditor
+	batch    batch.Batch
+	versions versions.Editor
 
-	done    []*logEntry
+	done    []*changelog.Entry
 	kept    int // how many of done came from this member's queue
 	refused []*holdfast.Transaction
 }
 
 func (s *MemoryStore) beginApplying(next *root, entry *holdfast.Entry, transactions []*holdfast.Transaction) applying {
 	// Packing comes first, so that the new revisions are not packed before watchers have seen them.
-	next.log.pack(s.opts.UnpackedLogBytes, &s.packer)
+	next.log.Pack(s.opts.UnpackedLogBytes, &s.packer)
 
 	changes := 0
 	for _, t := range transactions {
 		changes += len(t.Changes)
 	}
-	return applying{store: s, entry: entry, next: next, batch: next.newBatch(changes), versions: next.versions.editor()}
+	return applying{store: s, entry: entry, next: next, batch: next.newBatch(changes), versions: next.versions.Editor()}
 }
 
 // apply brings next to the state after a transaction that fits. data is its encoding.
 func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
-	var e *logEntry
+	var e *changelog.Entry
 	if p := a.waiting(t); p != nil { // made here: its changes are decoded already
 		a.kept++
-		e = p.entry
+		e = p.Entry
 	} else {
-		e = entryOf(t, len(data))
+		e = changelog.EntryOf(t, len(data))
 	}
 
 	// The batch has the records, their keys and their usage.
-	e.changes = make([]change, len(t.Changes))
+	e.Changes = make([]changelog.Change, len(t.Changes))
 	for i := range t.Changes {
 		var err error
-		if e.changes[i], err = (*StoreAction)(&t.Changes[i]).apply(&a.batch, t.Revision); err != nil {
+		if e.Changes[i], err = (*StoreAction)(&t.Changes[i]).apply(&a.batch, t.Revision); err != nil {
 			return err
 		}
 	}
-	e.hash = chain(a.next.hash, data)
+	e.Hash = changelog.Chain(a.next.hash, data)
 
 	// The other parts follow the same changes, one after another.
-	a.versions.followAll(e, t, a.entry.Versions)
-	a.next.log.push(e)
-	a.next.requests.remember(e.record(), a.store.opts.MaxRequests)
+	a.versions.Follow(e, t, a.entry.Versions)
+	a.next.log.Push(e)
+	a.next.requests.Remember(e.RequestRecord(), a.store.opts.MaxRequests)
 
-	a.next.position = position{revision: t.Revision, txnID: t.ID, at: e.time()}
-	a.next.hash, a.next.format = e.hash, max(a.next.format, t.Format)
+	a.next.Position = changelog.Position{Revision: t.Revision, TxnID: t.ID, At: e.Time()}
+	a.next.hash, a.next.format = e.Hash, max(a.next.format, t.Format)
 	a.next.followed = cmp.Or(t.Followed, a.next.followed) // it goes back if the swarm was restored
 	a.done = append(a.done, e)
 	return nil
@@ -173,35 +147,35 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 func (a *applying) finish() (err error) {
 	next, opts := a.next, &a.store.opts
 	if limits := a.entry.Versions; limits != nil { // an entry without transactions may have none
-		a.versions.trim(limits, next.format >= FormatResources, next.at, a.exists)
+		a.versions.Trim(limits, next.format >= FormatResources, next.At, a.exists)
 	}
 	untrimmed := next.log
-	next.log.trim(min(a.entry.Compact, next.revision), opts.MaxLog, opts.MaxLogBytes)
-	a.batch.forget(&untrimmed, next.log.floor)
+	next.log.Trim(min(a.entry.Compact, next.Revision), opts.MaxLog, opts.MaxLogBytes)
+	a.batch.Forget(&untrimmed, next.log.Floor())
 
 	before := next.db
-	if next.db, err = a.batch.commit(); err != nil {
+	if next.db, err = a.batch.Commit(); err != nil {
 		return err
 	}
-	next.directories = next.directories.after(before, next.db, len(tables), a.batch.tables())
-	next.keys = a.batch.editedKeys()
-	next.usage = a.batch.usage
-	next.versions = a.versions.result()
-	next.timesLeft = next.timesLeft.after(a.done, a.entry.TimesLeft, a.resource)
+	next.directories = next.directories.After(before, next.db, len(tables), a.batch.Tables())
+	next.keys = a.batch.Keys()
+	next.usage = a.batch.Usage()
+	next.versions = a.versions.Result()
+	next.timesLeft = next.timesLeft.After(a.done, a.entry.TimesLeft, a.resource)
 	return nil
 }
 
 // exists reports whether there is an object after the changes so far.
 func (a *applying) exists(kind holdfast.Kind, id string) bool {
-	return a.batch.get(tableOf(kind).objects, id).exists()
+	return a.batch.Get(tableOf(kind).objects, id).Exists()
 }
 
 // resource returns a resource as it is after the changes so far.
-func (a *applying) resource(id string) record { return a.batch.get(Resources.objects, id) }
+func (a *applying) resource(id string) records.Record { return a.batch.Get(Resources.objects, id) }
 
 // waiting returns the next transaction in this member's queue if it is t, or else nil.
-func (a *applying) waiting(t *holdfast.Transaction) *pending {
-	if p := a.store.queue.waitingAt(a.kept, t.ID); p != nil && p.entry.term == t.Term {
+func (a *applying) waiting(t *holdfast.Transaction) *pipeline.Pending {
+	if p := a.store.queue.WaitingAt(a.kept, t.ID); p != nil && p.Entry.Term == t.Term {
 		return p
 	}
 	return nil
@@ -211,36 +185,7 @@ func (a *applying) waiting(t *holdfast.Transaction) *pending {
 // Comparing the revision is not enough: a leader that lost and regained leadership may have proposed a transaction that
 // was made on a state that was never committed.
 func (a *applying) fits(t *holdfast.Transaction, term uint64) bool {
-	return t.Revision == a.next.revision+1 && bytes.Equal(t.Parent, a.next.txnID) && t.Term == term
-}
-
-// refuse drops a transaction that does not fit. Every member does the same.
-func (s *MemoryStore) refuse(t *holdfast.Transaction, term uint64) {
-	s.queue.drop(t.ID)
-	if !s.queue.leads(term) {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.head == nil || s.head.term != term || t.Term != term {
-		return
-	}
-	// This leader made the transaction in this term, so this is a bug.
-	s.queue.countRefusedOwn()
-	s.resetHead(term, errUnknown("the leader refused its own transaction", nil))
-}
-
-// resetStaleHead resets HEAD to ROOT after a transaction of this leader was applied that is no longer in the queue.
-// This happens if HEAD was reset after a bug, and raft then committed what it had already accepted.
-func (s *MemoryStore) resetStaleHead(term uint64) {
-	if !s.queue.leads(term) {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.head != nil && s.head.term == term {
-		s.resetHead(term, errUnknown("the leader applied a transaction that it had discarded", nil))
-	}
+	return t.Revision == a.next.Revision+1 && bytes.Equal(t.Parent, a.next.TxnID) && t.Term == term
 }
 
 // changePeers applies a membership change.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/model/errcode"
+	"holdfast/manager/state/store/internal/pipeline"
 )
 
 // MaxSkew is how far a stored time may be ahead of the leader's clock before it counts as wrong. Clocks that are synchronized differ by
@@ -15,14 +16,14 @@ func IsFuture(stored, now time.Time) bool { return stored.Sub(now) > MaxSkew }
 
 // stamp returns the time of the next transaction, and whether it may be wrong. A small difference between the clocks of two leaders does
 // not make the time go back. A large one does, so that one wrong time does not outlast the fault.
-func (s *MemoryStore) stamp(h *head) (now time.Time, distrusted bool) {
+func (s *MemoryStore) stamp(h *pipeline.Head) (now time.Time, distrusted bool) {
 	now = s.opts.Clock().Round(0) // drop the monotonic time, which would hide a step back
 	distrusted = s.opts.Distrusts != nil && s.opts.Distrusts(now)
 	if distrusted {
-		s.distrusted.Store(h.revision + 1)
+		s.distrusted.Store(h.Revision + 1)
 	}
-	if now.Before(h.at) && !IsFuture(h.at, now) {
-		now = h.at
+	if now.Before(h.At) && !IsFuture(h.At, now) {
+		now = h.At
 	}
 	return now, distrusted
 }
@@ -63,29 +64,4 @@ func (t *AnyTable) Backdate(tx *Tx, id string) error {
 	o := t.config.Kind.Copy(old)
 	o.SetMeta(m)
 	return t.store(tx, old, o)
-}
-
-// Latest returns the latest time of all revisions in the log. That is the time of the last one, unless a clock was wrong.
-func (l Log) Latest() time.Time {
-	latest := l.root.at
-	for revision := l.Floor() + 1; revision <= l.revision; revision++ {
-		if at := l.root.log.timeOf(revision); at.After(latest) {
-			latest = at
-		}
-	}
-	return latest
-}
-
-// ages returns a function for the age of each revision, which must be asked in ascending order. A revision with a time in the future
-// is as old as the next one with a possible time. Otherwise it would keep itself and all later ones from being compacted.
-func (l *changeLog) ages(now time.Time, maxSkew time.Duration) func(revision uint64) time.Duration {
-	next := uint64(0)
-	return func(revision uint64) time.Duration {
-		for next = max(next, revision); next <= l.last(); next++ {
-			if at := l.stamp(next).time(); at.Sub(now) <= maxSkew {
-				return now.Sub(at)
-			}
-		}
-		return 0
-	}
 }

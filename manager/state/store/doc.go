@@ -19,25 +19,51 @@
 // When transactions are committed, Apply makes the next ROOT from their changes, in the same way on every member. HEAD then
 // forgets the objects that ROOT has.
 //
-// # Objects at rest
+// # A write
 //
-// An object is stored encoded, as a record, and decoded for each reader. That takes a third of the memory, and gives the
-// garbage collector little to do. The records of a kind are in a table of memdb, whose rows are pages of up to 64 records.
-// The keys of all indexes of the kind are packed into a B-tree: see package keyset. Their keys are replicated, so a new index needs a new
-// cluster format. The exception is the index of resources by kind and name, which each member derives from the records.
+//  1. Update takes the write lock. If it recognizes the request as a retry, it returns the first outcome.
+//  2. It runs the caller's function with a Tx on HEAD. The Tx collects a changelist, with one change for each object.
+//  3. It admits the changelist: the rules in Options and the quotas may refuse it.
+//  4. It turns the changelist into StoreActions, puts these into the queue, and releases the lock. Raft fetches them with Next.
+//  5. When raft has committed them, every member calls Apply. That hands the changes to each part, replaces ROOT, and publishes events.
+//  6. Update, which has waited for that, returns.
 //
-// The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. It replicates
-// both, so Apply and Restore decode no object. Apply gathers all changes of a log entry in a batch, which writes each page once,
-// and never reads what it has written: memdb copies its own nodes again after each read through a write transaction.
+// The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. A StoreAction has
+// both, so Apply and Restore decode no object. Each reader decodes the objects that it needs.
 //
-// # History
+// # Parts
 //
-// Each revision in the change log has the records before and after it. A record says which revision made it, so the history
-// of an object is a chain. Only the last revisions have their objects decoded, too, once somebody has asked for them.
+// The state consists of parts, each in a package below internal. A part imports only those above it in this list, and its comment has
+// its invariant.
 //
-// The older revisions are packed into compressed blocks. A reader unpacks the blocks that it needs without any lock that a writer takes.
-// Each block has a summary of the kinds and IDs that it changes, so most readers can skip it, and all readers share one unpacked copy.
-// The blocks exist only in memory, and are not part of any stored format.
+//   - records: encoded objects in go-memdb, and their fields
+//   - indexes: from a value to the IDs of the objects that have it
+//   - changelog: what each revision has changed, packed when it is old, and how much of that to keep
+//   - versions: earlier specs
+//   - requests: the outcomes of recent writes, for retries
+//   - usage: the size of resources, and the arithmetic of quotas
+//   - timeleft: the remaining times to live
+//   - tallies: counts of objects by class
+//   - batch: the next records, keys and usage after a log entry
+//   - pipeline: the transactions that are not committed yet, and HEAD
+//
+// # Files
+//
+// This package joins the parts, and has all exported names.
+//
+//   - store.go: MemoryStore, its Options, ROOT and the status
+//   - tables.go: ObjectStoreConfig, and the table of each kind
+//   - table.go, by.go, find.go: reading a table; selectors; searching an index
+//   - view.go, history.go: what a ReadTx sees; views of past revisions
+//   - tx.go, write.go: Tx, its changelist and its limits; creating, updating and deleting an object
+//   - update.go, await.go: the steps of Update under the lock; waiting for its outcome
+//   - action.go, apply.go: StoreAction; Apply
+//   - leader.go: what raft tells the leader, and when HEAD is reset
+//   - events.go, wake.go: events on the watch queue; waking the readers of the log
+//   - log.go, versions.go, compact.go: reading the change log; reading earlier specs; compaction
+//   - resources.go, schema.go: names, owners, quotas and times to live of resources; their schemas
+//   - snapshot.go, load.go, seed.go: saving a snapshot; loading one; the first state of a new or restored cluster
+//   - format.go, clock.go: cluster formats; the time of a transaction
 //
 // # Concurrency
 //
@@ -49,6 +75,7 @@
 //
 // # Locks
 //
-// MemoryStore.mu is the write lock. It guards head. queue.mu guards the transactions that wait for their outcome.
-// It is taken after mu, and never held while a caller's function runs. Reading ROOT takes no lock.
+// MemoryStore.mu is the write lock. It guards head. The queue has a lock of its own for the transactions that wait for
+// their outcome. That is taken after mu, and never held while a caller's function runs.
+// Reading ROOT takes no lock.
 package store

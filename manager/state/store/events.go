@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/watch"
 )
 
@@ -30,7 +31,7 @@ type watching struct {
 }
 
 // publish makes a copy of next the root, and publishes the new revisions. The caller may go on to change next.
-func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
+func (s *MemoryStore) publish(next *root, entries ...*changelog.Entry) {
 	published := *next
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
@@ -39,10 +40,10 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 	var events []any
 	for _, e := range entries {
 		if s.events.wanted(e) {
-			for _, c := range e.decoded() {
-				events = append(events, state.EventChange{Revision: e.revision, Change: c})
+			for _, c := range e.Decoded() {
+				events = append(events, state.EventChange{Revision: e.Revision, Change: c})
 			}
-			events = append(events, state.EventCommit{Revision: e.revision})
+			events = append(events, state.EventCommit{Revision: e.Revision})
 		}
 		s.events.sleepers.committed(e)
 	}
@@ -50,11 +51,11 @@ func (s *MemoryStore) publish(next *root, entries ...*logEntry) {
 }
 
 // wanted reports whether anybody watches one of the changed kinds. Other changes are not put into the queue.
-func (p *publisher) wanted(e *logEntry) bool {
+func (p *publisher) wanted(e *changelog.Entry) bool {
 	if len(p.watching) == 0 {
 		return false
 	}
-	kinds := KindSet(e.changedKinds())
+	kinds := KindSet(e.ChangedKinds())
 	for i := 0; i < len(p.watching); {
 		switch w := p.watching[i]; {
 		case w.kinds&kinds == 0:
@@ -72,11 +73,11 @@ func (p *publisher) wanted(e *logEntry) bool {
 func (s *MemoryStore) reset(next *root) {
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
-	s.events.sleepers.replaced(s.root.Load().revision, next)
+	s.events.sleepers.replaced(s.root.Load().Revision, next)
 	s.root.Store(next)
 	s.checkpoint.Store(nil)
 	s.events.growth.check(&next.log)
-	s.send(state.EventReset{Revision: next.revision})
+	s.send(state.EventReset{Revision: next.Revision})
 }
 
 // send publishes events if there are watchers. The caller holds events.mu.

@@ -1,6 +1,10 @@
 package store
 
-import "fmt"
+import (
+	"fmt"
+
+	"holdfast/manager/state/store/internal/records"
+)
 
 // HasHead reports whether the store has a HEAD.
 func HasHead(s *MemoryStore) bool {
@@ -27,13 +31,13 @@ func Settling(s *MemoryStore) bool {
 // Publisher returns a function that publishes the last revision again.
 func Publisher(s *MemoryStore) func() {
 	r := s.root.Load()
-	last := r.log.entry(r.revision)
+	last := r.log.Entry(r.Revision)
 	return func() { s.publish(r, last) }
 }
 
 // Parts returns the name and the generation that are found in an encoded object.
 func Parts(t *AnyTable, data []byte) (name string, generationOf uint64) {
-	return string(t.objects.name(data)), generation(data)
+	return string(t.objects.Name(data)), records.Generation(data)
 }
 
 // UnpackedBytes returns the size of the distinct old objects that some past views and entries keep in memory.
@@ -47,9 +51,9 @@ func UnpackedBytes(views []ReadTx, entries []Entry) (bytes int) {
 		}
 	}
 	for _, e := range entries {
-		for _, c := range e.e.changes {
-			if c.old.exists() && !seen[&c.old.data[0]] {
-				seen[&c.old.data[0]], bytes = true, bytes+len(c.old.data)
+		for _, c := range e.e.Changes {
+			if c.Old.Exists() && !seen[&c.Old.Data[0]] {
+				seen[&c.Old.Data[0]], bytes = true, bytes+len(c.Old.Data)
 			}
 		}
 	}
@@ -60,5 +64,5 @@ func UnpackedBytes(views []ReadTx, entries []Entry) (bytes int) {
 func UsageAtHead(s *MemoryStore) (head, root string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fmt.Sprint(s.head.usage), fmt.Sprint(s.root.Load().usage)
+	return fmt.Sprint(s.head.Usage), fmt.Sprint(s.root.Load().usage)
 }

@@ -8,6 +8,10 @@ import (
 	memdb "github.com/hashicorp/go-memdb"
 
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/lazymap"
+	"holdfast/manager/state/store/internal/records"
 )
 
 // At returns a view of the state at a revision. It fails with errkind.OutOfRange for revisions below the floor or in
@@ -28,7 +32,7 @@ type pastTx struct {
 	revision uint64
 
 	mu     sync.Mutex
-	before map[*AnyTable][]*logEntry // see replaced
+	before map[*AnyTable][]*changelog.Entry // see replaced
 }
 
 // Revision returns the view's revision.
@@ -37,62 +41,62 @@ func (p *pastTx) Revision() uint64 { return p.revision }
 func (p *pastTx) view() view { return view{txn: p.txn, root: p.root, over: p} }
 
 // hides implements overlay: the object has changed since the view's revision.
-func (p *pastTx) hides(_ *AnyTable, r record) bool { return r.version > p.revision }
+func (p *pastTx) hides(_ *AnyTable, r records.Record) bool { return r.Version > p.revision }
 
 // get implements overlay. An object that the root does not have may have been removed since.
-func (p *pastTx) get(t *AnyTable, id string, r record) (o state.Object, other bool) {
-	if r.exists() && !p.hides(t, r) {
+func (p *pastTx) get(t *AnyTable, id string, r records.Record) (o state.Object, other bool) {
+	if r.Exists() && !p.hides(t, r) {
 		return nil, false
 	}
-	if !r.exists() && p.root.removedBefore(t, id, math.MaxUint64) <= p.revision {
+	if !r.Exists() && p.root.removedBefore(t, id, math.MaxUint64) <= p.revision {
 		return nil, true
 	}
-	key := objectKey{t.Kind(), id}
-	for e := range p.root.log.forward(p.revision, p.root.revision, changingObject(key)) {
-		if i := e.of(key); i >= 0 {
-			r = e.changes[i].old
+	key := t.objects.Key(id)
+	for e := range p.root.log.Forward(p.revision, p.root.Revision, changelog.ChangingObject(key)) {
+		if i := e.IndexOf(key); i >= 0 {
+			r = e.Changes[i].Old
 			break
 		}
 	}
-	if !r.exists() {
+	if !r.Exists() {
 		return nil, true
 	}
 	return t.object(p.root, r), true
 }
 
 // replaced returns the entries that have changed or removed an object of a table as it was at the view's revision.
-func (p *pastTx) replaced(t *AnyTable) []*logEntry {
+func (p *pastTx) replaced(t *AnyTable) []*changelog.Entry {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	found, known := p.before[t]
 	if known {
 		return found
 	}
-	for e := range p.root.log.forward(p.revision, p.root.revision, replacing(t.Kind(), p.revision)) {
-		for i := range e.changes {
-			if p.shows(t, &e.changes[i]) {
+	for e := range p.root.log.Forward(p.revision, p.root.Revision, changelog.Replacing(t.Kind(), p.revision)) {
+		for i := range e.Changes {
+			if p.shows(t, &e.Changes[i]) {
 				found = append(found, e)
 				break
 			}
 		}
 	}
-	p.before = with(p.before, t, found)
+	p.before = lazymap.With(p.before, t, found)
 	return found
 }
 
 // shows reports whether the view has an object of a table as it was before a later change.
-func (p *pastTx) shows(t *AnyTable, c *change) bool {
-	return c.table == t.objects && c.old.exists() && c.old.version <= p.revision
+func (p *pastTx) shows(t *AnyTable, c *changelog.Change) bool {
+	return c.Table == t.objects && c.Old.Exists() && c.Old.Version <= p.revision
 }
 
 // matching implements overlay.
 func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) (found []hit) {
 	for _, e := range p.replaced(t) {
-		for i := range e.changes {
-			if !p.shows(t, &e.changes[i]) {
+		for i := range e.Changes {
+			if !p.shows(t, &e.Changes[i]) {
 				continue
 			}
-			if h, ok := t.encodedHit(x, e.changes[i].old, value, prefix); ok {
+			if h, ok := t.encodedHit(x, e.Changes[i].Old, value, prefix); ok {
 				found = append(found, h)
 			}
 		}
@@ -102,35 +106,35 @@ func (p *pastTx) matching(t *AnyTable, x *field, value string, prefix bool) (fou
 
 // changesTo yields the entries in the log that changed an object, newest first, each with the change. A version of an object
 // says which revision made it, and that revision has the version before.
-func (r *root) changesTo(t *AnyTable, id string) iter.Seq2[*logEntry, change] {
-	return func(yield func(*logEntry, change) bool) {
+func (r *root) changesTo(t *AnyTable, id string) iter.Seq2[*changelog.Entry, changelog.Change] {
+	return func(yield func(*changelog.Entry, changelog.Change) bool) {
 		txn := r.reader()
-		version := t.objects.get(txn, id)
-		for next := r.revision + 1; ; {
-			revision := version.version
-			if !version.exists() {
+		version := t.objects.Get(txn, id)
+		for next := r.Revision + 1; ; {
+			revision := version.Version
+			if !version.Exists() {
 				revision = r.removedBefore(t, id, next)
 			}
-			e := r.log.entry(revision)
+			e := r.log.Entry(revision)
 			if e == nil {
 				return
 			}
-			i := e.of(objectKey{t.Kind(), id})
-			if i < 0 || !yield(e, e.changes[i]) {
+			i := e.IndexOf(t.objects.Key(id))
+			if i < 0 || !yield(e, e.Changes[i]) {
 				return
 			}
-			version, next = e.changes[i].old, revision
+			version, next = e.Changes[i].Old, revision
 		}
 	}
 }
 
 // removedBefore returns the last revision before next that removed an object, or 0 if the log has none.
 func (r *root) removedBefore(t *AnyTable, id string, next uint64) (last uint64) {
-	for key := range r.keys.from(t.objects, removalsOf(id)) {
-		if removedIn(key) >= next {
+	for key := range r.keys.From(t.objects, indexes.RemovalsOf(id)) {
+		if indexes.RemovedIn(key) >= next {
 			break
 		}
-		last = removedIn(key)
+		last = indexes.RemovedIn(key)
 	}
 	return last
 }

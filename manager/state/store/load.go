@@ -11,6 +11,12 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/requests"
+	"holdfast/manager/state/store/internal/tallies"
+	"holdfast/manager/state/store/internal/versions"
 )
 
 // load reads a snapshot into a new root. It decodes no object.
@@ -19,11 +25,11 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &root{db: db, keys: newIndexes(len(tables)), versions: newVersions(), tallies: &rootTallies{}}
+	next := &root{db: db, keys: indexes.New(len(tables)), versions: versions.New(), tallies: &tallies.Cache{}}
 	l := &loader{store: s, next: next, requests: map[string]uint64{}}
-	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*filler{}, map[*AnyTable]string{}
+	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*records.Filler{}, map[*AnyTable]string{}
 	for _, t := range tables {
-		l.objects[t] = t.objects.newFiller(l.txn)
+		l.objects[t] = t.objects.NewFiller(l.txn)
 	}
 	defer l.txn.Abort() // does nothing after Commit
 	for {
@@ -50,12 +56,12 @@ type loader struct {
 	header *holdfast.SnapshotHeader
 
 	txn     *memdb.Txn // writes the objects
-	objects map[*AnyTable]*filler
+	objects map[*AnyTable]*records.Filler
 	last    map[*AnyTable]string // last key of each table
 	derived []string             // keys of the resources that the snapshot does not have
 
-	requests map[string]uint64 // revisions of the requests so far, by ID
-	entries  []*logEntry       // of the log
+	requests map[string]uint64  // revisions of the requests so far, by ID
+	entries  []*changelog.Entry // of the log
 
 	section int    // position of the last record's section
 	version string // key of the last version
@@ -104,8 +110,8 @@ func (l *loader) loadHeader(data []byte) error {
 	l.header = h
 	n := l.next
 	n.index, n.term, n.incarnation, n.removed, n.format = h.Index, h.Term, h.Incarnation, h.Removed, h.Format
-	n.log, n.revision = logAfter(h.Floor), h.Floor
-	n.requests, n.followed = requestsAfter(h.RequestsFloor), h.Followed
+	n.log, n.Revision = changelog.After(h.Floor), h.Floor
+	n.requests, n.followed = requests.After(h.RequestsFloor), h.Followed
 	for _, p := range h.Peers {
 		n.peers = append(n.peers, *p)
 	}
@@ -121,26 +127,26 @@ func (l *loader) loadObject(data []byte) error {
 	if err != nil {
 		return err
 	}
-	if !r.exists() {
-		return fmt.Errorf("%s %s has no content", t.Noun(), r.id)
+	if !r.Exists() {
+		return fmt.Errorf("%s %s has no content", t.Noun(), r.ID)
 	}
-	if value := t.objects.derivedValue(r); value != "" {
-		l.derived = append(l.derived, derivedKey(value, r.id))
-		l.next.usage.countEncoded(r, 1)
+	if value := t.objects.QualifiedName(r); value != "" {
+		l.derived = append(l.derived, indexes.DerivedKey(value, r.ID))
+		l.next.usage.CountEncoded(r, 1)
 	}
-	return l.objects[t].add(r)
+	return l.objects[t].Add(r)
 }
 
 // storedRecord returns the table and the record of an object in a snapshot.
-func storedRecord(o *holdfast.StoredObject) (*AnyTable, record, error) {
+func storedRecord(o *holdfast.StoredObject) (*AnyTable, records.Record, error) {
 	t := TableOf(o.Kind)
 	if t == nil {
-		return nil, record{}, fmt.Errorf("object %s has kind %d, which this version does not know", o.ID, o.Kind)
+		return nil, records.Record{}, fmt.Errorf("object %s has kind %d, which this version does not know", o.ID, o.Kind)
 	}
 	if len(o.Object) == 0 {
 		o.Object = nil
 	}
-	return t, record{id: o.ID, data: o.Object, version: o.Version}, nil
+	return t, records.Record{ID: o.ID, Data: o.Object, Version: o.Version}, nil
 }
 
 func (l *loader) loadKeys(data []byte) error {
@@ -158,7 +164,7 @@ func (l *loader) loadKeys(data []byte) error {
 		}
 		l.last[t] = key
 	}
-	l.next.keys.fill(t.objects, k.Keys)
+	l.next.keys.Fill(t.objects, k.Keys)
 	return nil
 }
 
@@ -169,12 +175,12 @@ func (l *loader) loadLog(data []byte) error {
 	}
 	n := l.next
 	if r.Transaction != nil {
-		if r.Transaction.Revision != n.revision+1 {
-			return fmt.Errorf("revision %d follows revision %d", r.Transaction.Revision, n.revision)
+		if r.Transaction.Revision != n.Revision+1 {
+			return fmt.Errorf("revision %d follows revision %d", r.Transaction.Revision, n.Revision)
 		}
-		e := entryOf(r.Transaction, int(r.SizeBytes)) //nolint:gosec // at most a transaction's size
-		e.hash = r.Hash
-		n.revision, n.hash, n.txnID = e.revision, e.hash, []byte(e.id())
+		e := changelog.EntryOf(r.Transaction, int(r.SizeBytes)) //nolint:gosec // at most a transaction's size
+		e.Hash = r.Hash
+		n.Revision, n.hash, n.TxnID = e.Revision, e.Hash, []byte(e.ID())
 		l.entries = append(l.entries, e)
 	}
 	if len(l.entries) == 0 {
@@ -186,7 +192,7 @@ func (l *loader) loadLog(data []byte) error {
 		if err != nil {
 			return err
 		}
-		e.changes = append(e.changes, change{table: t.objects, old: was})
+		e.Changes = append(e.Changes, changelog.Change{Table: t.objects, Old: was})
 	}
 	return nil
 }
@@ -201,12 +207,12 @@ func (l *loader) loadVersion(data []byte) error {
 	if t == nil {
 		return fmt.Errorf("has a version of kind %d, which this version does not know", v.Kind)
 	}
-	key := versionKey(v)
+	key := versions.Key(v)
 	if key <= l.version {
 		return fmt.Errorf("version %d of %s %s appears twice, or out of order", v.Number, t.Noun(), v.ID)
 	}
 	l.version = key
-	l.next.versions.add(v)
+	l.next.versions.Add(v)
 	return nil
 }
 
@@ -225,7 +231,7 @@ func (l *loader) loadRequest(data []byte) error {
 	}
 	l.requests[r.ID] = r.Revision
 	l.request = r.Revision
-	l.next.requests.remember(r, math.MaxInt)
+	l.next.requests.Remember(r, math.MaxInt)
 	return nil
 }
 
@@ -234,7 +240,7 @@ func (l *loader) loadTimeLeft(data []byte) error {
 	if err := r.Unmarshal(data); err != nil {
 		return err
 	}
-	l.next.timesLeft.fill(r)
+	l.next.timesLeft.Fill(r)
 	return nil
 }
 
@@ -244,30 +250,30 @@ func (l *loader) check() error {
 	switch {
 	case h == nil:
 		return errors.New("has no header")
-	case n.revision != h.Revision:
-		return fmt.Errorf("the log ends at revision %d, but the header says %d", n.revision, h.Revision)
-	case len(l.entries) > 0 && (string(n.hash) != string(h.Hash) || string(n.txnID) != string(h.TransactionID)):
-		return fmt.Errorf("the log ends in a state that differs from its header, at revision %d", n.revision)
+	case n.Revision != h.Revision:
+		return fmt.Errorf("the log ends at revision %d, but the header says %d", n.Revision, h.Revision)
+	case len(l.entries) > 0 && (string(n.hash) != string(h.Hash) || string(n.TxnID) != string(h.TransactionID)):
+		return fmt.Errorf("the log ends in a state that differs from its header, at revision %d", n.Revision)
 	}
-	n.hash, n.txnID, n.at = h.Hash, h.TransactionID, Time(h.At)
+	n.hash, n.TxnID, n.At = h.Hash, h.TransactionID, Time(h.At)
 	return nil
 }
 
 // end completes the objects and keys, and then the log.
 func (l *loader) end() error {
 	for _, t := range tables {
-		if err := l.objects[t].finish(); err != nil {
+		if err := l.objects[t].Finish(); err != nil {
 			return err
 		}
 	}
 	l.txn.Commit()
-	l.next.keys.fill(Resources.objects, l.derived)
+	l.next.keys.Fill(Resources.objects, l.derived)
 	if err := l.next.complete(l.entries); err != nil {
 		return err
 	}
 	for i, e := range l.entries {
-		l.next.log.push(e)
-		l.next.log.pack(l.store.opts.UnpackedLogBytes, &l.store.packer)
+		l.next.log.Push(e)
+		l.next.log.Pack(l.store.opts.UnpackedLogBytes, &l.store.packer)
 		l.entries[i] = nil
 	}
 	return nil
@@ -275,21 +281,21 @@ func (l *loader) end() error {
 
 // complete finds what the changes in a loaded log have made of each object: it is what the next change found, or the
 // present version.
-func (r *root) complete(entries []*logEntry) error {
+func (r *root) complete(entries []*changelog.Entry) error {
 	txn := r.reader()
-	later := map[objectKey]record{}
+	later := map[records.Key]records.Record{}
 	for _, e := range slices.Backward(entries) {
-		for j := range e.changes {
-			c := &e.changes[j]
-			key := c.key()
+		for j := range e.Changes {
+			c := &e.Changes[j]
+			key := c.Key()
 			now, ok := later[key]
 			if !ok {
-				now = c.table.get(txn, key.id)
+				now = c.Table.Get(txn, key.ID)
 			}
-			if !now.exists() && !c.old.exists() {
-				return fmt.Errorf("%s %s is missing, but revision %d wrote it", c.table.kind.Noun, key.id, e.revision)
+			if !now.Exists() && !c.Old.Exists() {
+				return fmt.Errorf("%s %s is missing, but revision %d wrote it", c.Table.Kind.Noun, key.ID, e.Revision)
 			}
-			later[key], c.now = c.old, now
+			later[key], c.New = c.Old, now
 		}
 	}
 	return nil

@@ -2,30 +2,17 @@ package store
 
 import (
 	"iter"
+	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
-)
-
-// derivedField is the position of the index of resources by kind and name. It is above the position of any replicated index, and below
-// removedField. Unlike the keys of other indexes, its keys are neither replicated nor saved: each member derives them from the encoded
-// resources. So the index exists in every cluster format, and needs no migration.
-const derivedField = 0x7e
-
-// The numbers of fields in a resource.
-const (
-	fieldResourceAnnotations = 3
-	fieldResourceKind        = 4
-	fieldResourcePayload     = 5
-	fieldResourceStatus      = 1000
-	fieldResourceTTL         = 1001
-	fieldResourceSession     = 1002
-	fieldResourceOwner       = 1003
-	fieldResourceFinalizers  = 1004
-	fieldResourceDeletedAt   = 1005
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/usage"
 )
 
 // kindAndName returns the derived index of a table, or nil if it has none.
@@ -35,46 +22,8 @@ func kindAndName(kind holdfast.Kind) *field {
 	}
 	return &field{Name: "kind-name", Values: func(o kinds.Object) []string {
 		r := as[*api.Resource](o)
-		return []string{qualified(r.Kind, r.Annotations.Name)}
+		return []string{records.Qualify(r.Kind, r.Annotations.Name)}
 	}}
-}
-
-// qualified returns a value in the derived index. A kind is the name of an extension, so it contains no slash.
-func qualified(kind, name string) string { return strings.ToLower(kind + "/" + name) }
-
-// resourceKind returns the kind of an encoded resource in lower case, or "" for an object of another table.
-func (t *tree) resourceKind(data []byte) string {
-	if !t.hasResources() {
-		return ""
-	}
-	return kindOfResource(data)
-}
-
-// kindOfResource returns the kind of an encoded resource in lower case.
-func kindOfResource(data []byte) string {
-	return strings.ToLower(string(part(data, fieldResourceKind)))
-}
-
-// derivedValue returns the value of a record in the derived index, or "" if it has none.
-func (t *tree) derivedValue(r record) string {
-	if !t.hasResources() || !r.exists() {
-		return ""
-	}
-	return qualified(string(part(r.data, fieldResourceKind)), string(t.name(r.data)))
-}
-
-// derivedKey returns the key for a resource with a qualified name.
-func derivedKey(value, id string) string { return indexKey(indexValue(derivedField, value), id) }
-
-// derive updates the derived index for a change.
-func (b *batch) derive(c change) {
-	was, now := c.table.derivedValue(c.old), c.table.derivedValue(c.now)
-	if was != "" && was != now {
-		b.edit(c.table, derivedKey(was, c.old.id), false)
-	}
-	if now != "" && was != now {
-		b.edit(c.table, derivedKey(now, c.now.id), true)
-	}
 }
 
 // NameRange selects resources of one kind by their names, ignoring case. It yields them in the order of their names, and reads no
@@ -86,28 +35,29 @@ type NameRange struct {
 	Before string // lowest name above the range, or "" for no such bound
 }
 
-func (r NameRange) prefix() string { return qualified(r.Kind, r.Prefix) }
+func (r NameRange) prefix() string { return records.Qualify(r.Kind, r.Prefix) }
 
-func (r NameRange) first() string { return max(r.prefix(), qualified(r.Kind, r.From)) }
+func (r NameRange) first() string { return max(r.prefix(), records.Qualify(r.Kind, r.From)) }
 
 func (r NameRange) contains(value string) bool {
 	return strings.HasPrefix(value, r.prefix()) && value >= r.first() && !r.endsBefore(value)
 }
 
 func (r NameRange) endsBefore(value string) bool {
-	return r.Before != "" && value >= qualified(r.Kind, r.Before)
+	return r.Before != "" && value >= records.Qualify(r.Kind, r.Before)
 }
 
 // records yields the records of the view's root that are in the range.
-func (r NameRange) records(v view) iter.Seq[record] {
+func (r NameRange) records(v view) iter.Seq[records.Record] {
 	t := Resources.AnyTable
-	all := t.recordsOf(v, v.root.keys.within(t.objects, indexValue(derivedField, r.prefix()), indexValue(derivedField, r.first())))
+	prefix, first := indexes.Value(indexes.DerivedField, r.prefix()), indexes.Value(indexes.DerivedField, r.first())
+	all := t.recordsOf(v, v.root.keys.Within(t.objects, prefix, first))
 	if r.Before == "" {
 		return all
 	}
-	return func(yield func(record) bool) {
+	return func(yield func(records.Record) bool) {
 		for found := range all {
-			if r.endsBefore(t.objects.derivedValue(found)) || !yield(found) {
+			if r.endsBefore(t.objects.QualifiedName(found)) || !yield(found) {
 				return
 			}
 		}
@@ -132,7 +82,7 @@ func (r NameRange) Encoded(tx ReadTx) (all iter.Seq[Encoded], ok bool) {
 	v := tx.view()
 	return func(yield func(Encoded) bool) {
 		for found := range r.records(v) {
-			if !yield(Encoded{found.id, found.data}) {
+			if !yield(Encoded{found.ID, found.Data}) {
 				return
 			}
 		}
@@ -148,21 +98,147 @@ func (r NameRange) Count(tx ReadTx) (n int) {
 		}
 		return n
 	}
-	start, end := indexValue(derivedField, r.first()), indexValue(derivedField, r.prefix())+afterAll
+	start, end := indexes.Value(indexes.DerivedField, r.first()), indexes.Value(indexes.DerivedField, r.prefix())+indexes.AfterAll
 	if r.Before != "" {
-		end = min(end, indexValue(derivedField, qualified(r.Kind, r.Before)))
+		end = min(end, indexes.Value(indexes.DerivedField, records.Qualify(r.Kind, r.Before)))
 	}
 	if start >= end {
 		return 0
 	}
-	n = v.root.keys.count(t.objects, start, end)
-	for c := range (Log{root: v.root, revision: v.root.revision}).changesOf(t, tx.Revision()) { // undo what has happened since
-		if r.contains(t.objects.derivedValue(c.now)) {
+	n = v.root.keys.Count(t.objects, start, end)
+	for c := range (Log{root: v.root, revision: v.root.Revision}).changesOf(t, tx.Revision()) { // undo what has happened since
+		if r.contains(t.objects.QualifiedName(c.New)) {
 			n--
 		}
-		if r.contains(t.objects.derivedValue(c.old)) {
+		if r.contains(t.objects.QualifiedName(c.Old)) {
 			n++
 		}
 	}
 	return n
+}
+
+// The rules for owners need the following reads. They run under the write lock, so they decode no resource.
+
+// OwnerLink is what the rules need to know about an owner.
+type OwnerLink struct {
+	Owner      string // KIND/NAME of its own owner, or ""
+	IsDeleting bool
+	Expires    bool
+}
+
+// OwnersNamed returns the resources with a KIND/NAME, ignoring case. There are several only if an early release has stored duplicates.
+func (tx *Tx) OwnersNamed(qualifiedName string) (found []OwnerLink) {
+	kind, name, _ := strings.Cut(strings.ToLower(qualifiedName), "/")
+	for id := range Resources.having(tx, kinds.FieldName, name) {
+		data := Resources.Data(tx, id)
+		if Resources.objects.ResourceKind(data) != kind {
+			continue
+		}
+
+		found = append(found, OwnerLink{
+			Owner:      string(records.Field(data, records.FieldResourceOwner)),
+			IsDeleting: records.Field(data, records.FieldResourceDeletedAt) != nil,
+			Expires:    records.Field(data, records.FieldResourceTTL) != nil || records.Field(data, records.FieldResourceSession) != nil,
+		})
+	}
+	return found
+}
+
+// HasChildren reports whether a resource is the owner of another one.
+func (tx *Tx) HasChildren(r *api.Resource) bool {
+	for range Resources.having(tx, kinds.FieldOwner, kinds.OwnerKey(r)) {
+		return true
+	}
+	return false
+}
+
+// ChildIDs returns the lowest IDs above a given one among the children of a resource, in order, and at most limit of them. ownerKey is the
+// result of kinds.OwnerKey. It seeks to the first ID, and does not scan those before it.
+func (tx *Tx) ChildIDs(ownerKey, after string, limit int) (ids []string) {
+	t := Resources.AnyTable
+	value := indexes.Value(slices.Index(t.kept, t.index(kinds.FieldOwner)), ownerKey)
+	for key := range tx.root.keys.Within(t.objects, indexes.Key(value, ""), indexes.Key(value, after+"\x00")) {
+		if len(ids) == limit {
+			break
+		}
+		id := string(indexes.IDIn(key))
+		if tx.ahead.At(t.objects.Key(id)) == nil {
+			ids = append(ids, id)
+		}
+	}
+
+	for _, id := range tx.ahead.Having(t.Kind(), value) {
+		if id > after {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids[:min(len(ids), limit)]
+}
+
+// continuesDeletion reports whether a change leaves a resource marked as deleted, and adds nothing but what the managers store with that.
+// The limit for the size of an object does not apply to it, or a resource of the maximum size could never be deleted.
+func continuesDeletion(c state.Change) bool {
+	old, _ := c.Old.(*api.Resource)
+	now, _ := c.New.(*api.Resource)
+	return old != nil && kinds.IsDeleting(now) && usage.ContentOf(now) <= usage.ContentOf(old)
+}
+
+// DefaultResourceQuota is the limit for the size of all resources if the cluster's spec sets none.
+const DefaultResourceQuota = usage.DefaultQuota
+
+// IsLease reports whether a resource is small and has a time to live.
+func IsLease(r *api.Resource) bool { return usage.IsLease(r) }
+
+// checkQuota fails with errkind.Limit if a transaction's changes grow the resources beyond a quota. used is the usage before them.
+func (tx *Tx) checkQuota(used usage.Usage, changes []state.Change) error {
+	var growth usage.Usage
+	growth.Follow(changes)
+	if growth.IsEmpty() || tx.request.GoesBack {
+		return nil
+	}
+	cluster := ClusterOf(tx)
+	if cluster.GetFormat() < FormatQuota {
+		return nil
+	}
+	return used.Admit(growth, cluster.Spec.ResourceQuota)
+}
+
+// ResourceBytes returns the size of all resources at the last committed revision, as the quota counts it.
+func ResourceBytes(tx ReadTx) uint64 { return tx.view().root.usage.Bytes() }
+
+// ResourceQuotas returns the use of the quota for all resources, and then of those for single kinds, at the last committed revision. It
+// returns nil if the cluster's format has no quota yet.
+func ResourceQuotas(tx ReadTx) []*holdfast.QuotaUse {
+	cluster := ClusterOf(tx)
+	if cluster.GetFormat() < FormatQuota {
+		return nil
+	}
+	return tx.view().root.usage.Uses(cluster.Spec.ResourceQuota)
+}
+
+// TimeLeft returns how much of a resource's time to live remained when a leader last recorded that. spec is the revision of the resource's
+// spec. ok is false if there is no record for that spec.
+func TimeLeft(tx ReadTx, id string, spec uint64) (left time.Duration, ok bool) {
+	return tx.view().root.timesLeft.Of(id, spec)
+}
+
+// SetTimeLeft records how much of a resource's time to live remains. It does nothing before FormatTimeLeft.
+//
+// The record creates no revision, and is replicated even if the transaction fails. If the transaction changes nothing, Update returns only
+// after the record is committed.
+func (tx *Tx) SetTimeLeft(r *api.Resource, left time.Duration) {
+	if tx.root.format < FormatTimeLeft {
+		return
+	}
+	record := holdfast.TimeLeft{ID: r.ID, SpecVersion: r.Meta.SpecVersion.Index, Nanoseconds: int64(left)}
+	tx.recorded = tx.store.queue.SetTimeLeft(tx.term, record)
+}
+
+// ClearTimeLeft is like SetTimeLeft, but removes the record. It writes nothing if there is no record.
+func (tx *Tx) ClearTimeLeft(id string) {
+	isCommitted := func() bool { return tx.store.root.Load().timesLeft.Has(id) }
+	if outcome := tx.store.queue.ClearTimeLeft(tx.term, id, isCommitted); outcome != nil {
+		tx.recorded = outcome
+	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/indexes"
 )
 
 // sectionAt returns the position of a section in a snapshot, or -1 if it is unknown.
@@ -33,7 +35,7 @@ func (s *MemoryStore) Image() state.Image {
 func (m *image) Applied() state.Applied {
 	r := m.root
 	return state.Applied{
-		Index: r.index, Term: r.term, Revision: r.revision, Hash: r.hash, Peers: r.peers, Removed: r.removed,
+		Index: r.index, Term: r.term, Revision: r.Revision, Hash: r.hash, Peers: r.peers, Removed: r.removed,
 	}
 }
 
@@ -78,9 +80,9 @@ type marshaler interface {
 func (m *image) header() *holdfast.SnapshotHeader {
 	r := m.root
 	h := &holdfast.SnapshotHeader{
-		Index: r.index, Term: r.term, Revision: r.revision, Floor: r.log.floor, Incarnation: r.incarnation,
-		TransactionID: r.txnID, Hash: r.hash, Removed: r.removed, At: Timestamp(r.at),
-		ClusterID: m.clusterID, RequestsFloor: r.requests.floor, Format: r.format, Followed: r.followed,
+		Index: r.index, Term: r.term, Revision: r.Revision, Floor: r.log.Floor(), Incarnation: r.incarnation,
+		TransactionID: r.TxnID, Hash: r.hash, Removed: r.removed, At: Timestamp(r.At),
+		ClusterID: m.clusterID, RequestsFloor: r.requests.Floor(), Format: r.format, Followed: r.followed,
 	}
 	for i := range r.peers {
 		h.Peers = append(h.Peers, &r.peers[i])
@@ -91,8 +93,8 @@ func (m *image) header() *holdfast.SnapshotHeader {
 func (m *image) saveObjects(emit func(marshaler) error) error {
 	txn := m.root.reader()
 	for _, t := range tables {
-		for r := range t.objects.from(txn, "") {
-			o := t.objects.stored(r, r.id)
+		for r := range t.objects.From(txn, "") {
+			o := t.objects.Stored(r, r.ID)
 			if err := emit(&o); err != nil {
 				return err
 			}
@@ -101,18 +103,13 @@ func (m *image) saveObjects(emit func(marshaler) error) error {
 	return nil
 }
 
-// stored returns a version of the object with an ID, as it is in a snapshot.
-func (t *tree) stored(r record, id string) holdfast.StoredObject {
-	return holdfast.StoredObject{Kind: t.kind.Number, ID: id, Version: r.version, Object: r.data}
-}
-
 // saveKeys writes the keys in groups.
 func (m *image) saveKeys(emit func(marshaler) error) error {
 	const enough = 16 << 10
 	for _, t := range tables {
 		group, bytes := holdfast.IndexKeys{Kind: t.Kind()}, 0
-		for key := range m.root.keys.from(t.objects, "") {
-			if key[0] == derivedField {
+		for key := range m.root.keys.From(t.objects, "") {
+			if key[0] == indexes.DerivedField {
 				continue
 			}
 			group.Keys = append(group.Keys, string(key))
@@ -138,18 +135,18 @@ func (m *image) saveKeys(emit func(marshaler) error) error {
 // saveLog writes a record for each revision, or several if it has changed large objects.
 func (m *image) saveLog(emit func(marshaler) error) error {
 	const enough = 1 << 20
-	for e := range m.root.log.forward(0, m.root.revision, allBlocks) {
-		l := &holdfast.LogRecord{Transaction: e.header(), Hash: e.hash, SizeBytes: uint64(e.size)} //nolint:gosec // a length
+	for e := range m.root.log.Forward(0, m.root.Revision, changelog.Any) {
+		l := &holdfast.LogRecord{Transaction: e.Header(), Hash: e.Hash, SizeBytes: uint64(e.Size)} //nolint:gosec // a length
 		bytes := 0
-		for _, c := range e.changes {
-			bytes += len(c.old.data)
+		for _, c := range e.Changes {
+			bytes += len(c.Old.Data)
 			if bytes > enough && len(l.Before) > 0 {
 				if err := emit(l); err != nil {
 					return err
 				}
-				l, bytes = &holdfast.LogRecord{}, len(c.old.data)
+				l, bytes = &holdfast.LogRecord{}, len(c.Old.Data)
 			}
-			l.Before = append(l.Before, c.table.stored(c.old, c.key().id))
+			l.Before = append(l.Before, c.Table.Stored(c.Old, c.Key().ID))
 		}
 		if err := emit(l); err != nil {
 			return err
@@ -159,7 +156,7 @@ func (m *image) saveLog(emit func(marshaler) error) error {
 }
 
 func (m *image) saveVersions(emit func(marshaler) error) error {
-	for v := range m.root.versions.all() {
+	for v := range m.root.versions.All() {
 		if err := emit(v); err != nil {
 			return err
 		}
@@ -168,7 +165,7 @@ func (m *image) saveVersions(emit func(marshaler) error) error {
 }
 
 func (m *image) saveRequests(emit func(marshaler) error) error {
-	for r := range m.root.requests.all() {
+	for r := range m.root.requests.All() {
 		if err := emit(r); err != nil {
 			return err
 		}
@@ -177,7 +174,7 @@ func (m *image) saveRequests(emit func(marshaler) error) error {
 }
 
 func (m *image) saveTimesLeft(emit func(marshaler) error) error {
-	for r := range m.root.timesLeft.all() {
+	for r := range m.root.timesLeft.All() {
 		if err := emit(r); err != nil {
 			return err
 		}
@@ -201,18 +198,18 @@ func (s *MemoryStore) Holds(r state.SectionReader) (bool, error) {
 			if err := h.Unmarshal(data); err != nil {
 				return false, err
 			}
-			if h.Floor >= own.revision {
+			if h.Floor >= own.Revision {
 				return true, nil
 			}
-			if h.Revision <= own.revision {
-				return h.Revision == own.revision && string(h.Hash) == string(own.hash), nil
+			if h.Revision <= own.Revision {
+				return h.Revision == own.Revision && string(h.Hash) == string(own.hash), nil
 			}
 		case section == state.SectionLog:
 			var l holdfast.LogRecord
 			if err := l.Unmarshal(data); err != nil {
 				return false, err
 			}
-			if l.Transaction != nil && l.Transaction.Revision == own.revision {
+			if l.Transaction != nil && l.Transaction.Revision == own.Revision {
 				return string(l.Hash) == string(own.hash), nil
 			}
 		}
@@ -229,38 +226,6 @@ func (s *MemoryStore) Restore(r state.SectionReader) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.head = nil
-	s.queue.restore(&next.log, next.term, func() { s.reset(next) })
+	s.queue.Restore(&next.log, next.term, func() { s.reset(next) })
 	return nil
-}
-
-// restore sets the outcome of each transaction that a snapshot decides, which has a log and ends in a term. publish makes the snapshot
-// ROOT. It is called first, because a writer may read as soon as it is woken.
-func (q *queue) restore(log *changeLog, term uint64, publish func()) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-
-	q.opened = 0
-	publish()
-
-	var keep []*pending
-	for _, p := range q.waiting {
-		e := log.entry(p.entry.revision)
-		// The floor comes first: up to it, a committed transaction has no entry, and the later cases would report it as not done.
-		switch {
-		case p.entry.revision <= log.floor:
-			p.outcome.Set(errUnknown("the transaction's revision was compacted before this manager applied it", nil))
-		case e != nil && e.id() == p.entry.id():
-			p.outcome.Set(nil)
-		case e != nil || term > p.entry.term:
-			p.outcome.Set(errNotLeading("another leader was elected before the write was replicated"))
-		default: // the log may still commit it
-			keep = append(keep, p)
-			continue
-		}
-		q.bytes -= len(p.raw)
-	}
-	q.proposed -= len(q.waiting) - len(keep)
-	q.proposed = max(q.proposed, 0)
-	q.waiting = keep
-	q.signalLocked()
 }

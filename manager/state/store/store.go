@@ -5,9 +5,22 @@ import (
 	"sync/atomic"
 	"time"
 
+	memdb "github.com/hashicorp/go-memdb"
+
 	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/schema"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/pipeline"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/requests"
+	"holdfast/manager/state/store/internal/tallies"
+	"holdfast/manager/state/store/internal/timeleft"
+	"holdfast/manager/state/store/internal/usage"
+	"holdfast/manager/state/store/internal/versions"
 )
 
 // Options configures a store. Fields without a default must be set.
@@ -97,20 +110,20 @@ type Result struct {
 type MemoryStore struct {
 	opts  Options
 	root  atomic.Pointer[root]
-	queue queue
+	queue pipeline.Queue
 
 	schemas schema.Cache
 
-	mu      sync.Mutex    // the write lock
-	head    *head         // valid only while the queue leads in its term; may be nil
-	writers uint64        // number of those that have had the lock
-	writer  atomic.Uint64 // see Writer
+	mu      sync.Mutex     // the write lock
+	head    *pipeline.Head // valid only while the queue leads in its term; may be nil
+	writers uint64         // number of those that have had the lock
+	writer  atomic.Uint64  // see Writer
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
 	distrusted atomic.Uint64
 
 	checkpoint atomic.Pointer[checkpoint] // the last one that was asked for
 
-	packer packer // used by Apply and Restore
+	packer changelog.Packer // used by Apply and Restore
 
 	events publisher
 }
@@ -125,3 +138,114 @@ func (s *MemoryStore) Root() ReadTx { return s.root.Load().read() }
 
 // Writer identifies the write that holds the write lock, or returns 0. If it returns the same for long, that write is stuck.
 func (s *MemoryStore) Writer() uint64 { return s.writer.Load() }
+
+// DropDecoded frees the decoded objects of the newest revisions, which the store keeps for watchers and writers. Call it when the store
+// is at rest. It changes no result: whoever needs such an object afterwards decodes it again.
+func (s *MemoryStore) DropDecoded() { s.root.Load().log.DropDecoded() }
+
+// root is the whole replicated state at one log index. It never changes: Apply publishes a new one through an
+// atomic pointer.
+type root struct {
+	changelog.Position
+	db          *memdb.MemDB // the objects
+	directories records.Directories
+	keys        indexes.Keys
+	index       uint64
+	term        uint64 // of the entry at index
+	incarnation uint64
+	format      uint32 // the Cluster object's format
+	hash        []byte
+	log         changelog.Log
+	versions    versions.Set
+	usage       usage.Usage
+	timesLeft   timeleft.Records
+	tallies     *tallies.Cache
+	requests    requests.Table
+	peers       []holdfast.Peer
+	removed     []uint64
+	followed    uint64 // see Tx.Follow
+}
+
+// New returns an empty store. It accepts writes once raft has elected this member.
+func New(o Options) (*MemoryStore, error) {
+	o.setDefaults()
+	db, err := newDB()
+	if err != nil {
+		return nil, err
+	}
+	s := &MemoryStore{opts: o}
+	s.queue.Init(o.MaxPending, o.MaxPendingBytes, o.MaxEntryBytes)
+	s.root.Store(&root{
+		db: db, keys: indexes.New(len(tables)), versions: versions.New(), incarnation: 1, format: 1, tallies: &tallies.Cache{},
+	})
+	return s, nil
+}
+
+// newDB returns an empty database. It is a snapshot, since memdb does not maintain watch channels for writes to a
+// snapshot. Nobody uses them here, and they cost time.
+func newDB() (*memdb.MemDB, error) {
+	schema := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{}}
+	for _, t := range tables {
+		schema.Tables[t.config.Table.Name] = t.config.Table
+	}
+	db, err := memdb.NewMemDB(schema)
+	if err != nil {
+		return nil, err
+	}
+	return db.Snapshot(), nil
+}
+
+// Applied returns the last applied index, and the membership at that index.
+func (s *MemoryStore) Applied() state.Applied {
+	r := s.root.Load()
+	return state.Applied{
+		Index: r.index, Term: r.term, Revision: r.Revision, Hash: r.hash,
+		Peers: r.peers, Removed: r.removed,
+	}
+}
+
+// Position returns the incarnation and the newest committed revision. It takes no lock.
+func (s *MemoryStore) Position() (incarnation, revision uint64) {
+	r := s.root.Load()
+	return r.incarnation, r.Revision
+}
+
+// Status describes the store for metrics and status commands.
+type Status struct {
+	Incarnation   uint64
+	Revision      uint64
+	At            time.Time // when the revision was made
+	Floor         uint64    // oldest revision that can be read
+	Hash          []byte    // state hash at Revision
+	Format        uint32    // of the cluster
+	LogEntries    int
+	LogBytes      int
+	PackedEntries int // those of LogEntries that are compressed
+	Versions      int // of specs
+	VersionBytes  int
+	Requests      int
+	RequestsFloor uint64 // revision of the last request that was forgotten
+	Pending       int
+	PendingBytes  int
+	RefusedOwn    uint64 // transactions of this leader that it refused itself; more than 0 is a bug
+}
+
+// Status returns the store's position, and how full its bounded parts are.
+func (s *MemoryStore) Status() Status {
+	r := s.root.Load()
+	st := Status{
+		Incarnation: r.incarnation, Revision: r.Revision, At: r.At, Floor: r.log.Floor(), Hash: r.hash, Format: r.format,
+		LogEntries: r.log.Count(), LogBytes: r.log.Bytes(), Versions: r.versions.Count(), VersionBytes: r.versions.Bytes(),
+		Requests: r.requests.Count(), RequestsFloor: r.requests.Floor(), PackedEntries: r.log.Packed(),
+	}
+	st.Pending, st.PendingBytes, st.RefusedOwn = s.queue.Status()
+	return st
+}
+
+// Earlier releases have exported these names. The store itself knows nothing of a hand-back: managers pass that rule in Options.Admit.
+
+// HandedBack reports whether a cluster's state is Docker's now. c may be nil.
+func HandedBack(c *api.Cluster) bool { return clusterstate.IsHandedBack(c) }
+
+// ErrHandedBack returns the error with which a manager refuses a write after that.
+func ErrHandedBack() error { return clusterstate.ErrHandedBack() }

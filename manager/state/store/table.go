@@ -3,14 +3,14 @@ package store
 import (
 	"iter"
 	"slices"
-	"strings"
-
-	memdb "github.com/hashicorp/go-memdb"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/tallies"
 )
 
 // AnyTable is the table of one kind of object. It stores, finds and replicates objects without knowing their type.
@@ -18,7 +18,7 @@ type AnyTable struct {
 	config  ObjectStoreConfig
 	kept    []*field // the indexed fields, except for the ID
 	derived *field   // the index whose keys are not replicated, or nil
-	objects *tree
+	objects *records.Table
 }
 
 // Describe returns the description of the table's kind.
@@ -38,57 +38,57 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 		}
 	}
 	v := tx.view()
-	r := t.pageOf(v, id).get(id)
+	r := t.pageOf(v, id).Get(id)
 	if v.over != nil {
 		if o, other := v.over.get(t, id, r); other {
 			return o
 		}
 	}
-	if !r.exists() {
+	if !r.Exists() {
 		return nil
 	}
 	return t.object(v.root, r)
 }
 
 // object returns the object of a record in a root. It is decoded only if the root does not have it decoded.
-func (t *AnyTable) object(root *root, r record) state.Object {
-	if e := root.log.unpacked(r.version); e != nil && e.isDecoded() {
-		if c, ok := e.decodedChange(objectKey{t.Kind(), r.id}); ok {
+func (t *AnyTable) object(root *root, r records.Record) state.Object {
+	if e := root.log.Unpacked(r.Version); e != nil && e.IsDecoded() {
+		if c, ok := e.DecodedChange(t.objects.Key(r.ID)); ok {
 			return c.New
 		}
 	}
-	return t.objects.decode(r)
+	return t.objects.Decode(r)
 }
 
 // Data returns an object in its encoded form, or nil if there is none. Nobody may change it.
 func (t *AnyTable) Data(tx *Tx, id string) []byte {
-	if n := tx.ahead.at(objectKey{t.Kind(), id}); n != nil {
-		return n.data
+	if n := tx.ahead.At(t.objects.Key(id)); n != nil {
+		return n.Data
 	}
-	return t.objects.get(tx.txn, id).data
+	return t.objects.Get(tx.txn, id).Data
 }
 
 // Encode is like Data, for any view. It encodes the object only if the view has another version of it than the root.
 func (t *AnyTable) Encode(tx ReadTx, id string) []byte {
 	v := tx.view()
-	r := t.pageOf(v, id).get(id)
+	r := t.pageOf(v, id).Get(id)
 	if v.over == nil {
-		return r.data
+		return r.Data
 	}
 	switch o, other := v.over.get(t, id, r); {
 	case !other:
-		return r.data
+		return r.Data
 	case o == nil:
 		return nil
 	default:
-		return t.objects.encode(o)
+		return t.objects.Encode(o)
 	}
 }
 
 // Version returns the revision of the last change to an object, or 0 if there is none. It does not decode the object.
 func (t *AnyTable) Version(tx ReadTx, id string) uint64 {
 	v := tx.view()
-	r := t.pageOf(v, id).get(id)
+	r := t.pageOf(v, id).Get(id)
 	if v.over != nil {
 		if o, other := v.over.get(t, id, r); other && o != nil {
 			return o.GetMeta().Version.Index
@@ -96,7 +96,7 @@ func (t *AnyTable) Version(tx ReadTx, id string) uint64 {
 			return 0
 		}
 	}
-	return r.version
+	return r.Version
 }
 
 // Find returns the objects that match a selector, in the order of the index that it uses; All gives the order of IDs.
@@ -125,7 +125,7 @@ func (t *AnyTable) Check(by By) error {
 // scan those before it.
 func (t *AnyTable) After(tx ReadTx, id string) iter.Seq[state.Object] {
 	v := tx.view()
-	return t.merge(v, t.objects.from(v.txn, id+"\x00"), t.index(indexID), "", true, id)
+	return t.merge(v, t.objects.From(v.txn, id+"\x00"), t.index(indexID), "", true, id)
 }
 
 // Encoded is an object in its encoded form. Nobody may change it.
@@ -138,7 +138,7 @@ type Encoded struct {
 // the selection needs decoded objects, or if the view has some objects only like that.
 func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded], ok bool) {
 	v := tx.view()
-	found := t.objects.from(v.txn, after+"\x00")
+	found := t.objects.From(v.txn, after+"\x00")
 	if by.op == opValue {
 		x := t.index(by.index)
 		if x == nil || x.Scan {
@@ -148,7 +148,7 @@ func (t *AnyTable) Encoded(tx ReadTx, by By, after string) (all iter.Seq[Encoded
 	}
 	return func(yield func(Encoded) bool) {
 		for r := range found {
-			if r.id > after && !yield(Encoded{r.id, r.data}) {
+			if r.ID > after && !yield(Encoded{r.ID, r.Data}) {
 				return
 			}
 		}
@@ -167,8 +167,8 @@ func (t *AnyTable) CountBy(tx ReadTx, by By) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	value := indexValue(slices.Index(t.kept, x), by.value)
-	return v.root.keys.count(t.objects, value+"\x00", value+"\x01"), nil
+	value := indexes.Value(slices.Index(t.kept, x), by.value)
+	return v.root.keys.Count(t.objects, value+"\x00", value+"\x01"), nil
 }
 
 // exact returns the index of a selector that is one exact value in an index.
@@ -190,7 +190,7 @@ func (t *AnyTable) Versions(tx ReadTx, by By) (map[string]uint64, error) {
 	v, found := tx.view(), map[string]uint64{}
 	for r := range t.search(v, x, by.value, false) {
 		if v.over == nil || !v.over.hides(t, r) {
-			found[r.id] = r.version
+			found[r.ID] = r.Version
 		}
 	}
 	if v.over != nil {
@@ -204,7 +204,7 @@ func (t *AnyTable) Versions(tx ReadTx, by By) (map[string]uint64, error) {
 // Count returns the number of objects whose ID is greater than id. It decodes none of them.
 func (t *AnyTable) Count(tx ReadTx, id string) (n int) {
 	v := tx.view()
-	for r := range t.objects.from(v.txn, id+"\x00") {
+	for r := range t.objects.From(v.txn, id+"\x00") {
 		if v.over == nil || !v.over.hides(t, r) {
 			n++
 		}
@@ -217,159 +217,6 @@ func (t *AnyTable) Count(tx ReadTx, id string) (n int) {
 		}
 	}
 	return n
-}
-
-func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
-	switch by.op {
-	case opValue:
-		switch {
-		case by.index == indexID:
-			return t.scan(tx, t.index(indexID), by.value, by.prefix)
-		case t.index(by.index).Scan:
-			return t.find(tx, And(All(), by))
-		}
-		return t.scan(tx, t.index(by.index), by.value, by.prefix)
-	case opOr:
-		return func(yield func(state.Object) bool) {
-			seen := map[string]struct{}{}
-			for _, b := range distinct(by.of) {
-				for o := range t.find(tx, b) {
-					if _, dup := seen[o.GetID()]; dup {
-						continue
-					}
-					seen[o.GetID()] = struct{}{}
-					if !yield(o) {
-						return
-					}
-				}
-			}
-		}
-	case opAnd:
-		if len(by.of) == 0 {
-			return t.scan(tx, t.index(indexID), "", true)
-		}
-		return func(yield func(state.Object) bool) {
-			for o := range t.find(tx, by.of[0]) {
-				if t.Selects(And(by.of[1:]...), o) && !yield(o) {
-					return
-				}
-			}
-		}
-	}
-	return t.scan(tx, t.index(indexID), "", true)
-}
-
-// scan searches one index. A prefix search on an index with several values per object could yield an object twice;
-// no selector does that.
-func (t *AnyTable) scan(tx ReadTx, x *field, value string, prefix bool) iter.Seq[state.Object] {
-	v := tx.view()
-	if at := slices.Index(t.kept, x); at >= 0 && !prefix && t.nobodyHas(v, at, value) {
-		return func(func(state.Object) bool) {}
-	}
-	return t.merge(v, t.search(v, x, value, prefix), x, value, prefix, "")
-}
-
-// nobodyHas reports whether it is cheap to see that no object has a value in an index. Many searches of the rules find nothing, and would
-// spend most of their time preparing to merge results.
-func (t *AnyTable) nobodyHas(v view, at int, value string) bool {
-	begin := indexValue(at, value)
-	switch over := v.over.(type) {
-	case nil:
-	case aheadView:
-		if len(over.having(t.Kind(), begin)) > 0 {
-			return false
-		}
-	default:
-		return false
-	}
-	return !v.root.keys.hasPrefix(t.objects, begin+"\x00")
-}
-
-// search yields the records with a value in an index or, with prefix, those with a value that begins with it.
-func (t *AnyTable) search(v view, x *field, value string, prefix bool) iter.Seq[record] {
-	if x.Name == indexID {
-		return t.byID(v.txn, value, prefix)
-	}
-	return t.byValue(v, slices.Index(t.kept, x), value, prefix)
-}
-
-func (t *AnyTable) byID(txn *memdb.Txn, id string, prefix bool) iter.Seq[record] {
-	return func(yield func(record) bool) {
-		for r := range t.objects.from(txn, id) {
-			if !strings.HasPrefix(r.id, id) || !prefix && r.id != id || !yield(r) {
-				return
-			}
-		}
-	}
-}
-
-func (t *AnyTable) byValue(v view, at int, value string, prefix bool) iter.Seq[record] {
-	begin := indexValue(at, value)
-	if !prefix {
-		begin += "\x00"
-	}
-	return t.recordsOf(v, v.root.keys.from(t.objects, begin))
-}
-
-// recordsOf yields the records that keys in an index refer to.
-func (t *AnyTable) recordsOf(v view, keys iter.Seq[[]byte]) iter.Seq[record] {
-	return func(yield func(record) bool) {
-		var p *page
-		var rest []record // of p, after the last one
-		for key := range keys {
-			// Objects that were created together often follow one another in an index, too.
-			if isNext := len(rest) > 0 && rest[0].id == string(idIn(key)); !isNext {
-				id := string(idIn(key))
-				if !p.covers(id) {
-					p = t.pageOf(v, id)
-				}
-				found := p.from(id)
-				if found == nil {
-					continue
-				}
-				rest = found
-			}
-			if !yield(rest[0]) {
-				return
-			}
-			rest = rest[1:]
-		}
-	}
-}
-
-// merge yields the result of an index search in the order of the index. now is the result for the root. Objects that the
-// view has in another version are replaced. It skips those up to the ID after.
-func (t *AnyTable) merge(v view, now iter.Seq[record], x *field, value string, prefix bool, after string) iter.Seq[state.Object] {
-	var replaced []hit // found now, since a transaction may change them while the result is read
-	if v.over != nil {
-		replaced = v.over.matching(t, x, value, prefix)
-	}
-	if after != "" {
-		replaced = slices.DeleteFunc(replaced, func(h hit) bool { return h.id <= after })
-	}
-	return func(yield func(state.Object) bool) {
-		others := replaced
-		for r := range now {
-			if v.over != nil && v.over.hides(t, r) {
-				continue
-			}
-			o := t.object(v.root, r)
-			for len(others) > 0 && others[0].isBefore(x, o, value, prefix) {
-				if !yield(others[0].decoded(t)) {
-					return
-				}
-				others = others[1:]
-			}
-			if !yield(o) {
-				return
-			}
-		}
-		for _, h := range others {
-			if !yield(h.decoded(t)) {
-				return
-			}
-		}
-	}
 }
 
 // Values returns an object's values in an index of the table.
@@ -400,4 +247,22 @@ func (t *AnyTable) Selects(by By, o state.Object) bool {
 		}
 	}
 	return true
+}
+
+// Classifier sorts the objects of a table into classes. It and the classes must be comparable, and there should be few of both.
+type Classifier interface {
+	Class(o state.Object) any
+}
+
+// Tally returns how many objects are in each class. Only the first call reads the table: later ones cost as much as the changes since. The
+// result must not be changed. In a transaction, it is valid until the next change.
+func (t *AnyTable) Tally(tx ReadTx, by Classifier) map[any]int {
+	q := tallies.Question{Table: t.objects, By: by}
+	switch tx := tx.(type) {
+	case *Tx:
+		return tx.ahead.Tallies.Of(q, func() iter.Seq[state.Object] { return t.find(tx, All()) })
+	case readTx:
+		return tx.root.tallies.At(&tx.root.log, q, func() iter.Seq[state.Object] { return t.find(tx, All()) })
+	}
+	return q.Scan(t.find(tx, All()))
 }

@@ -4,12 +4,59 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync/atomic"
+
+	memdb "github.com/hashicorp/go-memdb"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/records"
 )
+
+// ObjectStoreConfig registers a kind of object with the store. A table is built from it, and from nothing else.
+type ObjectStoreConfig struct {
+	Name  string             // of the kind, such as "service"
+	Table *memdb.TableSchema // of the table in go-memdb, whose rows are pages of encoded objects
+	// Indexes are the fields by which objects are selected. The order is part of the format.
+	Indexes []kinds.Field[state.Object]
+	New     func() state.Object // returns an empty object
+	Kind    *kinds.Kind         // the rest of the description: its number, and the rules for names and IDs
+}
+
+// ObjectStoreConfigs returns the configs of all kinds, in the order of their numbers. Each comes from the kind's file in
+// internal/model/kinds.
+func ObjectStoreConfigs() (all []ObjectStoreConfig) {
+	for _, k := range slices.SortedFunc(slices.Values(kinds.All()), func(a, b *kinds.Kind) int { return int(a.Number - b.Number) }) {
+		all = append(all, ObjectStoreConfig{Name: k.Noun, Table: records.PageSchema(k.Noun), Indexes: k.Fields, New: k.New, Kind: k})
+	}
+	return all
+}
+
+// register builds a table for each config.
+func register(configs []ObjectStoreConfig) (all []*AnyTable) {
+	for i, c := range configs {
+		t := &AnyTable{config: c, objects: records.NewTable(c.Table.Name, c.Kind, c.New, i), derived: kindAndName(c.Kind.Number)}
+		for i := range c.Indexes {
+			if f := &c.Indexes[i]; !f.Scan && f.Name != kinds.FieldID {
+				t.kept = append(t.kept, f)
+			}
+		}
+		all = append(all, t)
+	}
+	return all
+}
+
+// index returns the index with a name, or nil.
+func (t *AnyTable) index(name string) *field {
+	for i := range t.config.Indexes {
+		if f := &t.config.Indexes[i]; f.Name == name {
+			return f
+		}
+	}
+	return nil
+}
 
 // tables are the tables of all kinds, in the order of their numbers. They are never changed.
 var tables = register(ObjectStoreConfigs())
@@ -118,4 +165,41 @@ func result[T kinds.Typed[T]](o state.Object, err error) (T, error) { return as[
 func as[T kinds.Typed[T]](o state.Object) T {
 	typed, _ := o.(T)
 	return typed
+}
+
+// ClusterOf returns the cluster object of a view, or nil if there is none. Every call asks for it, so it is neither searched for nor
+// decoded again until it has changed.
+func ClusterOf(tx ReadTx) *api.Cluster {
+	cache := cachedCluster(tx)
+	if cache != nil && cache.Load() != nil {
+		return cache.Load()
+	}
+	return findCluster(tx, cache)
+}
+
+func findCluster(tx ReadTx, remember *atomic.Pointer[api.Cluster]) *api.Cluster {
+	for o := range Clusters.find(tx, All()) {
+		if remember != nil {
+			remember.Store(as[*api.Cluster](o))
+		}
+		return as[*api.Cluster](o)
+	}
+	return nil
+}
+
+// cachedCluster returns the place for the cluster object of a view's root, or nil if the view may have another one than its root.
+func cachedCluster(tx ReadTx) *atomic.Pointer[api.Cluster] {
+	var r *root
+	switch tx := tx.(type) {
+	case readTx:
+		r = tx.root
+	case *Tx:
+		if len(tx.ahead.OfKind(Clusters.Kind())) == 0 {
+			r = tx.root
+		}
+	}
+	if r == nil {
+		return nil
+	}
+	return r.directories.ClusterCache(r.db, Clusters.objects)
 }

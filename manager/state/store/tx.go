@@ -12,6 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/pipeline"
+	"holdfast/manager/state/store/internal/records"
 )
 
 // Limits of one transaction.
@@ -20,40 +23,6 @@ const (
 	MaxTransactionBytes = 4 << 20
 	MaxOperations       = 512
 )
-
-// ReadTx is a read-only view of the store at one revision. It can be kept for any time, and never changes.
-type ReadTx interface {
-	// Revision returns the view's revision.
-	Revision() uint64
-	view() view
-}
-
-// view is what finders read: the objects of a root, of which some are replaced.
-type view struct {
-	txn  *memdb.Txn // reads the root
-	root *root
-	over overlay // may be nil
-}
-
-// overlay has some objects in other versions than a root.
-type overlay interface {
-	// get returns an object, and whether the overlay has another version of it. r is the root's.
-	get(t *AnyTable, id string, r record) (o state.Object, other bool)
-	// hides reports whether the overlay has another version of an object.
-	hides(t *AnyTable, r record) bool
-	// matching returns the overlay's objects that match a search, in the order of the index.
-	matching(t *AnyTable, x *field, value string, prefix bool) []hit
-}
-
-// readTx is a view of a root.
-type readTx struct{ root *root }
-
-// Revision returns the view's revision.
-func (tx readTx) Revision() uint64 { return tx.root.revision }
-
-func (tx readTx) view() view {
-	return view{txn: tx.root.reader(), root: tx.root}
-}
 
 // Tx is a write transaction on HEAD. It is valid only inside the function that is passed to Update. That function runs
 // under the write lock and may run several times, so it must do nothing but read and change tx.
@@ -68,13 +37,13 @@ type Tx struct {
 	at       *types.Timestamp // now, shared by all changed objects and the log
 	newID    func() string
 	changes  []state.Change
-	position map[objectKey]int // index in changes
-	ahead    *ahead
+	position map[records.Key]int // index in changes
+	ahead    *pipeline.Ahead
 	seen     overlay // the last result of overlay
 	undo     []undo
 	dropped  int // objects that were created and removed again
 	request  state.Request
-	purged   map[objectKey]bool // removed objects whose earlier versions are to be forgotten
+	purged   map[records.Key]bool // removed objects whose earlier versions are to be forgotten
 
 	distrusted bool // now may be wrong
 
@@ -85,14 +54,8 @@ type Tx struct {
 
 // undo is what was ahead of ROOT before a change.
 type undo struct {
-	key objectKey
-	was *newer
-}
-
-// objectKey identifies an object.
-type objectKey struct {
-	kind holdfast.Kind
-	id   string
+	key records.Key
+	was *pipeline.Object
 }
 
 // Revision returns the revision on which the transaction runs. Reads also see the transaction's own changes, which get
@@ -124,10 +87,10 @@ func (tx *Tx) Peers() []holdfast.Peer { return tx.root.peers }
 // lastGeneration returns the generation of the last object that had an ID, or 0 if no version of it is kept. The next one goes on from
 // there, so that the numbers of its versions stay unique.
 func (tx *Tx) lastGeneration(t *AnyTable, id string) uint64 {
-	if n := tx.ahead.at(objectKey{t.Kind(), id}); n != nil {
-		return n.last
+	if n := tx.ahead.At(t.objects.Key(id)); n != nil {
+		return n.LastGeneration
 	}
-	return tx.root.versions.last(t.Kind(), id).GetNumber()
+	return tx.root.versions.Last(t.Kind(), id).GetNumber()
 }
 
 // createdMeta returns the meta of a new object. last is its lastGeneration.
@@ -176,26 +139,26 @@ func (tx *Tx) updatedMeta(t *AnyTable, m api.Meta, spec bool) api.Meta {
 
 // record makes a change. Several changes of one object are merged into one.
 func (tx *Tx) record(t *AnyTable, c state.Change) error {
-	key := objectKey{c.Kind, c.Object().GetID()}
+	key := records.Key{Kind: c.Kind, ID: c.Object().GetID()}
 	next, err := t.newer(c.New, tx.base+1)
 	if err != nil {
 		return err
 	}
-	if n := len(next.data); n > MaxObjectBytes && !continuesDeletion(c) {
+	if n := len(next.Data); n > MaxObjectBytes && !continuesDeletion(c) {
 		return (&errkind.Error{
 			Kind: errkind.Limit, Max: "1 MiB", Msg: fmt.Sprintf("object of %d bytes is over the limit of 1 MiB", n),
 		}).On(t.Noun(), t.config.Kind.Name(c.New))
 	}
 	if c.New == nil {
-		next.last = c.Old.GetMeta().Generation
+		next.LastGeneration = c.Old.GetMeta().Generation
 	}
-	was := tx.ahead.set(key, next)
+	was := tx.ahead.Set(key, next)
 	i, isRepeated := tx.position[key]
 	if !isRepeated { // the versions between the first and the last are not kept
 		tx.undo = append(tx.undo, undo{key, was})
 	}
 	if isRepeated {
-		tx.ahead.tallies.follow(c)
+		tx.ahead.Tallies.Follow(c)
 		tx.changes[i].New = c.New
 		if tx.changes[i].Old == nil && c.New == nil {
 			tx.dropped++
@@ -209,27 +172,27 @@ func (tx *Tx) record(t *AnyTable, c state.Change) error {
 		}
 	}
 	if tx.position == nil {
-		tx.position = map[objectKey]int{}
+		tx.position = map[records.Key]int{}
 	}
 	tx.position[key] = len(tx.changes)
 	tx.changes = append(tx.changes, c)
-	tx.ahead.tallies.follow(c)
+	tx.ahead.Tallies.Follow(c)
 	return nil
 }
 
 // discard undoes all changes on HEAD.
 func (tx *Tx) discard() {
 	for _, c := range tx.changes {
-		tx.ahead.tallies.follow(state.Change{Kind: c.Kind, Old: c.New, New: c.Old})
+		tx.ahead.Tallies.Follow(state.Change{Kind: c.Kind, Old: c.New, New: c.Old})
 	}
 	for _, u := range slices.Backward(tx.undo) {
-		tx.ahead.put(u.key, u.was)
+		tx.ahead.Put(u.key, u.was)
 	}
 }
 
 // keys returns the objects that the transaction has touched, in that order.
-func (tx *Tx) keys() []objectKey {
-	all := make([]objectKey, len(tx.changes))
+func (tx *Tx) keys() []records.Key {
+	all := make([]records.Key, len(tx.changes))
 	for key, i := range tx.position {
 		all[i] = key
 	}
@@ -238,7 +201,7 @@ func (tx *Tx) keys() []objectKey {
 
 // removed reports whether this transaction removed the object.
 func (tx *Tx) removed(kind holdfast.Kind, id string) bool {
-	i, ok := tx.position[objectKey{kind, id}]
+	i, ok := tx.position[records.Key{Kind: kind, ID: id}]
 	return ok && tx.changes[i].New == nil
 }
 
@@ -262,12 +225,17 @@ func Timestamp(t time.Time) *types.Timestamp {
 }
 
 // Time converts an object's timestamp to a time, and nil to the zero time.
-func Time(t *types.Timestamp) time.Time { return timeOfStamp(t) }
+func Time(t *types.Timestamp) time.Time { return records.Time(t) }
 
-// timeOfStamp converts a stored timestamp to a time, and nil to the zero time.
-func timeOfStamp(t *types.Timestamp) time.Time {
-	if t == nil {
-		return time.Time{}
+// newer returns the entry for a new version of an object, or for its removal if o is nil.
+func (t *AnyTable) newer(o state.Object, revision uint64) (*pipeline.Object, error) {
+	n := &pipeline.Object{Decoded: o, Values: indexes.ValuesIn(t.kept, o), Revision: revision}
+	if o == nil {
+		return n, nil
 	}
-	return time.Unix(t.Seconds, int64(t.Nanos))
+	var err error
+	if n.Data, err = o.Marshal(); err != nil {
+		return nil, fmt.Errorf("encode %s %s: %w", t.Noun(), o.GetID(), err)
+	}
+	return n, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"holdfast/api"
@@ -13,6 +12,8 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/pipeline"
 )
 
 // Update runs fn on HEAD, turns its changelist into StoreActions, and proposes them through raft. It returns when they are committed and
@@ -28,7 +29,7 @@ import (
 //
 // There is one exception: with a context from WithQueued, Update returns after proposing, and Settle does the waiting.
 func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, error) {
-	if s.opts.Full != nil && s.queue.full() {
+	if s.opts.Full != nil && s.queue.Full() {
 		s.opts.Full()
 	}
 
@@ -55,7 +56,7 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 type run struct {
 	outcome outcome
 
-	proposal *pending
+	proposal *pipeline.Pending
 	retry    retry
 	reading  reading
 
@@ -76,16 +77,16 @@ const (
 // retry is a request that has been carried out before.
 type retry struct {
 	first   *holdfast.RequestRecord
-	waiting *pending // the first one's transaction, if that is not committed yet
-	digest  []byte   // of the retry
+	waiting *pipeline.Pending // the first one's transaction, if that is not committed yet
+	digest  []byte            // of the retry
 }
 
 // reading is what a function has read, and what it has made of that. It is valid only after confirm.
 type reading struct {
 	term     uint64
 	revision uint64
-	resets   int      // how often HEAD was reset to ROOT before
-	newest   *pending // the last uncommitted transaction on HEAD, or nil
+	resets   int               // how often HEAD was reset to ROOT before
+	newest   *pipeline.Pending // the last uncommitted transaction on HEAD, or nil
 
 	err      error
 	recorded *state.Outcome // see Tx
@@ -93,7 +94,7 @@ type reading struct {
 
 // runOnHead takes the steps that need the write lock: it recognizes a retry, runs fn, admits the changes and proposes them.
 func (s *MemoryStore) runOnHead(ctx context.Context, fn func(*Tx) error, slow *checks) (r run, err error) {
-	if err := s.queue.waitRoom(ctx, s.wait); err != nil {
+	if err := s.queue.WaitRoom(ctx, s.wait); err != nil {
 		return run{}, err
 	}
 	if ctx.Err() != nil {
@@ -107,21 +108,21 @@ func (s *MemoryStore) runOnHead(ctx context.Context, fn func(*Tx) error, slow *c
 
 	// Lost takes no write lock, so it leaves HEAD in place, with the changes of the transactions that it has failed.
 	h := s.head
-	if h == nil || !s.queue.leads(h.term) {
-		return run{}, errNotLeading("this manager is not the leader")
+	if h == nil || !s.queue.Leads(h.Term) {
+		return run{}, pipeline.ErrNotLeading("this manager is not the leader")
 	}
-	if s.queue.full() {
+	if s.queue.Full() {
 		return run{outcome: noRoom}, nil
 	}
-	r = run{outcome: onlyRead, reading: reading{term: h.term, revision: h.revision}}
+	r = run{outcome: onlyRead, reading: reading{term: h.Term, revision: h.Revision}}
 	r.times.locked = s.measured()
-	r.reading.newest, r.reading.resets = s.queue.newest()
+	r.reading.newest, r.reading.resets = s.queue.Newest()
 
 	// Apply publishes without the write lock. The transaction must read this very root: HEAD forgets what it has, so an earlier root
 	// would lack committed changes.
 	root := s.root.Load()
-	if !h.ahead.follow(root.position) {
-		return run{}, errNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
+	if !h.Ahead.Follow(root.Position) {
+		return run{}, pipeline.ErrNotLeading("the write was based on a state that was replaced") // Apply is about to reset HEAD
 	}
 
 	isNew, err := s.recognize(req, &r)
@@ -140,7 +141,7 @@ func (s *MemoryStore) runOnHead(ctx context.Context, fn func(*Tx) error, slow *c
 
 	switch {
 	case errors.Is(r.reading.err, errLost):
-		return run{}, errNotLeading(errLost.Error())
+		return run{}, pipeline.ErrNotLeading(errLost.Error())
 	case r.proposal != nil:
 		r.outcome = proposed
 	case len(slow.todo) > 0:
@@ -178,7 +179,7 @@ func (s *MemoryStore) recognize(req state.Request, r *run) (isNew bool, _ error)
 
 	// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new and
 	// run twice.
-	newer, err := s.checkRequest(req.ID, seen, s.head.revision)
+	newer, err := s.checkRequest(req.ID, seen, s.head.Revision)
 	r.reading.err = newer // wrong if this member no longer leads: confirm checks that
 	return newer == nil && err == nil, err
 }
@@ -192,14 +193,14 @@ func (s *MemoryStore) begin(root *root, req state.Request, slow *checks) *Tx {
 	h := s.head
 	now, distrusted := s.stamp(h)
 	return &Tx{
-		txn: root.reader(), root: root, ahead: &h.ahead,
-		base: h.revision, term: h.term, now: now, since: h.at, at: Timestamp(now), newID: s.opts.NewID, request: req,
+		txn: root.reader(), root: root, ahead: &h.Ahead,
+		base: h.Revision, term: h.Term, now: now, since: h.At, at: Timestamp(now), newID: s.opts.NewID, request: req,
 		distrusted: distrusted, store: s, checks: slow,
 	}
 }
 
 // transact runs fn, admits its changes and proposes them. It returns nil if there is nothing to propose.
-func (s *MemoryStore) transact(tx *Tx, fn func(*Tx) error) (*pending, error) {
+func (s *MemoryStore) transact(tx *Tx, fn func(*Tx) error) (*pipeline.Pending, error) {
 	before := Clusters.Get(tx, s.opts.ClusterID)
 	err := fn(tx)
 	changelist := tx.changelist()
@@ -230,7 +231,7 @@ func (s *MemoryStore) admit(tx *Tx, before *api.Cluster, changes []state.Change)
 			return err
 		}
 	}
-	return tx.checkQuota(s.head.usage, changes)
+	return tx.checkQuota(s.head.Usage, changes)
 }
 
 // measured returns the time if somebody measures writes.
@@ -241,43 +242,16 @@ func (s *MemoryStore) measured() (now time.Time) {
 	return now
 }
 
-// await waits for the result of a run. again is true if the run has to be repeated.
-func (s *MemoryStore) await(ctx context.Context, r *run, slow *checks) (res Result, again bool, err error) {
-	switch r.outcome {
-	case noRoom: // other writers have filled the queue since the wait for room
-		return Result{}, true, nil
-	case needsChecks:
-		err = slow.run(ctx, s)
-		return Result{}, err == nil, err
-	}
-
-	isDeferred := r.handToQueued(ctx)
-	switch {
-	case isDeferred:
-		res, err = r.early()
-	case r.outcome == retried:
-		res, err = s.replay(ctx, r.retry)
-	case r.outcome == proposed:
-		res, err = s.commit(ctx, r)
-	default:
-		again, err = s.confirm(ctx, r.reading, func() error { return s.opts.Proposer.ReadIndex(ctx) })
-		if !again && err == nil {
-			res, err = Result{Revision: r.reading.revision}, r.reading.err
-		}
-	}
-	return res, again, err
-}
-
 // errLost is the error of a transaction that could not be proposed.
 var errLost = errors.New("leadership was lost before the write was proposed")
 
 // known returns the record of a request that is committed or waiting, and its transaction if it is waiting. The queue
 // must be checked first: a transaction is in the root's table before it leaves the queue.
-func (s *MemoryStore) known(req state.Request, seen uint64) (*pending, *holdfast.RequestRecord) {
-	if p := s.queue.byRequest(req.ID); p != nil {
-		return p, p.entry.record()
+func (s *MemoryStore) known(req state.Request, seen uint64) (*pipeline.Pending, *holdfast.RequestRecord) {
+	if p := s.queue.ByRequest(req.ID); p != nil {
+		return p, p.Entry.RequestRecord()
 	}
-	return nil, s.root.Load().requests.find(req.ID, seen)
+	return nil, s.root.Load().requests.Find(req.ID, seen)
 }
 
 // checkRequest checks the revision in a request ID that is not known. It fails if the ID is so old that it may have been
@@ -290,17 +264,17 @@ func (s *MemoryStore) checkRequest(id string, seen, head uint64) (newer, err err
 		return errkind.Field(wire.RequestID, "refers to revision %d, but the latest revision is %d", seen, head).
 			WithHint("begin the ID with a revision that the cluster has returned"), nil
 	}
-	if r := s.root.Load(); seen < r.requests.floor && !wire.IsUndated(id) {
-		return nil, wire.ForgottenID(seen, r.requests.floor, r.revision)
+	if r := s.root.Load(); seen < r.requests.Floor() && !wire.IsUndated(id) {
+		return nil, wire.ForgottenID(seen, r.requests.Floor(), r.Revision)
 	}
 	return nil, nil
 }
 
 // propose encodes actions as a transaction, queues that for raft, and moves HEAD past it. The caller holds the write lock.
-func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pending, error) {
+func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pipeline.Pending, error) {
 	h := s.head
-	e := proposedEntry(s.opts.NewTxnID(), h.position, h.term, tx.at, tx.request, changes)
-	t := e.header()
+	e := changelog.ProposedEntry(s.opts.NewTxnID(), h.Position, h.Term, tx.at, tx.request, changes)
+	t := e.Header()
 	t.Followed = tx.followed
 	t.Changes = make([]holdfast.ObjectChange, len(changes))
 	for i, c := range changes {
@@ -308,115 +282,59 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 		t.Changes[i] = holdfast.ObjectChange(actions[i])
 	}
 
-	p, err := newPending(e, t)
+	p, err := pipeline.NewPending(e, t)
 	if err != nil {
 		return nil, err
 	}
-	if e.size > MaxTransactionBytes {
+	if e.Size > MaxTransactionBytes {
 		return nil, &errkind.Error{
 			Kind: errkind.Limit, Max: "4 MiB",
-			Msg:  fmt.Sprintf("transaction of %d bytes is over the limit of 4 MiB", e.size),
+			Msg:  fmt.Sprintf("transaction of %d bytes is over the limit of 4 MiB", e.Size),
 			Hint: "split it into smaller transactions",
 		}
 	}
 
-	isQueued := s.queue.push(p)
+	isQueued := s.queue.Push(p)
 	if !isQueued {
 		return nil, errLost
 	}
-	h.advance(position{revision: t.Revision, txnID: t.ID, at: e.time()}, changes, tx.keys())
+	h.Advance(changelog.Position{Revision: t.Revision, TxnID: t.ID, At: e.Time()}, changes, tx.keys())
 	return p, nil
 }
 
-// header returns the entry as a transaction without its changes.
-func (e *logEntry) header() *holdfast.Transaction {
-	r := e.request()
-	return &holdfast.Transaction{
-		ID: e.bytes(partTxnID), Parent: e.bytes(partParent), Revision: e.revision, Term: e.term, At: e.at,
-		RequestID: r.ID, Digest: r.Digest, Caller: r.Caller, Message: r.Message, Origin: r.Origin,
-	}
+// Splitter writes many items in order, in as few transactions as they fit in.
+type Splitter[T any] struct {
+	// Write writes a part in one transaction. If that fails with errkind.Limit, smaller parts are tried.
+	Write func(part []T) error
+	// Most is the weight of a part at the first try.
+	Most int
+	// Weight returns the weight of an item. Without it, each weighs 1.
+	Weight func(T) int
+	// TooLarge is called for an item that does not fit alone. The others go on if it returns nil. Without it, All fails.
+	TooLarge func(T, error) error
 }
 
-// commit waits for the outcome of a run's transaction, and reports how long it took.
-func (s *MemoryStore) commit(ctx context.Context, r *run) (Result, error) {
-	res, err := s.awaitCommit(ctx, r.proposal)
-	if err == nil && s.opts.Committed != nil {
-		t := &r.times
-		s.opts.Committed(Stages{Wait: t.locked.Sub(t.began), Run: t.ran.Sub(t.locked), Replicate: s.measured().Sub(t.ran)})
-	}
-	return res, err
-}
-
-// awaitCommit blocks until the outcome of a transaction is known, or ctx ends.
-func (s *MemoryStore) awaitCommit(ctx context.Context, p *pending) (Result, error) {
-	outcome, known := p.outcome.Known()
-	if !known {
-		s.wait(ctx, p.outcome.Done(), nil)
-		outcome, known = p.outcome.Known()
-	}
-	switch {
-	case !known:
-		return Result{}, errUnknown("the request ended before the transaction was committed", ctx.Err())
-	case outcome != nil:
-		return Result{}, outcome
-	}
-	return resultOf(p), nil
-}
-
-// wait makes sure that all transactions in the queue are proposed, which may not be so before Settle, and waits.
-func (s *MemoryStore) wait(ctx context.Context, first, second <-chan struct{}) {
-	s.opts.Proposer.Wake()
-	s.opts.Wait(ctx, first, second)
-}
-
-func resultOf(p *pending) Result { return Result{Revision: p.entry.revision, IDs: p.entry.ids()} }
-
-// replay returns the outcome of the first run of a request.
-func (s *MemoryStore) replay(ctx context.Context, r retry) (Result, error) {
-	known := r.first
-	if !bytes.Equal(known.Digest, r.digest) {
-		return Result{}, wire.ReusedID(known.Revision)
-	}
-	if r.waiting != nil {
-		if _, err := s.awaitCommit(ctx, r.waiting); err != nil {
-			return Result{}, err
-		}
-	}
-	// The record belongs to the request table: return a copy.
-	return Result{Revision: known.Revision, IDs: slices.Clone(known.IDs), Replayed: true}, nil
-}
-
-// confirm makes sure that an fn that failed or changed nothing has read valid state: what it read is committed, and this
-// member still led when fn ran. again is true if the state was discarded. read is the proposer's ReadIndex, called after fn.
-func (s *MemoryStore) confirm(ctx context.Context, r reading, read func() error) (again bool, err error) {
-	if r.newest != nil {
-		if _, err := s.awaitCommit(ctx, r.newest); err != nil {
-			if ctx.Err() != nil {
-				return false, nothingDone(ctx)
+// All writes all items, and stops at the first error.
+func (w Splitter[T]) All(items []T) error {
+	for most := w.Most; len(items) > 0; {
+		n, weight := 0, 0
+		for ; n < len(items) && weight < most; n++ {
+			weight++
+			if w.Weight != nil {
+				weight += max(0, w.Weight(items[n])-1)
 			}
-			return true, nil
 		}
-	}
-	if r.recorded != nil {
-		if err := s.awaitRecords(ctx, r.recorded); err != nil {
-			return false, err
+		err := w.Write(items[:n])
+		if tooLarge := errkind.Is(err, errkind.Limit); tooLarge && n > 1 {
+			most = min(most, weight) / 2
+			continue
+		} else if tooLarge && w.TooLarge != nil {
+			err, most = w.TooLarge(items[0], err), w.Most
 		}
-	}
-	// This confirms that this member leads, or that it has applied everything that the leader has committed.
-	if err := read(); err != nil {
-		if ctx.Err() != nil {
-			return false, nothingDone(ctx)
+		if err != nil {
+			return err
 		}
-		return false, err
+		items = items[n:]
 	}
-	// The read also succeeds on a deposed leader, through its successor, whose writes the transaction has not seen. Only a HEAD that is
-	// still valid afterwards proves that it has read the newest state.
-	return !s.queue.headValid(r.term, r.resets), nil
-}
-
-func nothingDone(ctx context.Context) error {
-	return &errkind.Error{
-		Kind: errkind.NoLeader, Msg: "the request ended before its result was confirmed; nothing was done", Err: ctx.Err(),
-		Hint: "it is safe to try again",
-	}
+	return nil
 }

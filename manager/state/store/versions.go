@@ -2,192 +2,270 @@ package store
 
 import (
 	"cmp"
-	"encoding/binary"
-	"fmt"
 	"iter"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/tidwall/btree"
-	"google.golang.org/protobuf/encoding/protowire"
-
 	"holdfast/api/holdfast"
 	"holdfast/internal/encoding/protofield"
+	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/records"
+	"holdfast/manager/state/store/internal/versions"
 )
 
-// versions has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
-// part of the root, apart from the change log: changes of a status add nothing, and displace nothing.
-//
-// Each version is there under two or three keys: by its object and number, by its budget and age and, if the object was removed, by
-// the age of the removal.
-type versions struct {
-	byKey *btree.Map[string, kept]
-	count int
-	bytes int
-	used  map[budget]int // bytes of each budget that has versions
+// Version is a version of an object's spec.
+type Version struct {
+	Object  state.Object      // only its ID, its meta and its spec
+	Until   uint64            // the revision that replaced the spec, or removed the object; 0 for the present version
+	Removal *holdfast.Removal // nil if the object was not removed then
 }
 
-// kept is a value in the tree, which is never changed. It hides the message's Copy: with that, the tree would copy the values whenever
-// it copies its nodes.
-type kept struct{ *holdfast.StoredVersion }
-
-// The first byte of a key says what the keys are ordered by.
-const (
-	byObject  = "o"
-	byAge     = "a"
-	byRemoval = "r"
-)
-
-// newVersions returns a set without versions.
-func newVersions() versions {
-	const degree = 16 // as for indexes
-	return versions{byKey: btree.NewMap[string, kept](degree), used: map[budget]int{}}
+// Number returns the version's number, which is the object's generation.
+func (v Version) Number() uint64 {
+	meta := v.Object.GetMeta()
+	return meta.Generation
 }
 
-// ordered returns a number as text that sorts like the number.
-func ordered(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }
-
-// versionsIn returns the beginning of the keys for the versions of a kind's objects.
-func versionsIn(kind holdfast.Kind) string { return byObject + ordered(uint64(kind)) } //nolint:gosec // kinds are positive
-
-// versionsOf returns the beginning of the keys for the versions of an object.
-func versionsOf(kind holdfast.Kind, id string) string { return versionsIn(kind) + id + "\x00" }
-
-func keysOf(v *holdfast.StoredVersion, b budget) []string {
-	keys := []string{versionKey(v), b.keys() + ageOf(v)}
-	if v.Removal != nil {
-		keys = append(keys, removalOf(v))
-	}
-	return keys
+// Since returns the revision that made the version.
+func (v Version) Since() uint64 {
+	meta := v.Object.GetMeta()
+	return meta.SpecVersion.Index
 }
 
-// ageOf returns text that sorts versions from the oldest to the newest.
-func ageOf(v *holdfast.StoredVersion) string { return ordered(v.Until) + versionsOf(v.Kind, v.ID) }
-
-func removalOf(v *holdfast.StoredVersion) string {
-	return byRemoval + ageOf(v)
-}
-
-// add adds a version. A set that readers can see must be changed through an editor instead.
-func (s *versions) add(v *holdfast.StoredVersion) {
-	b, size := budgetOf(v), v.Size()
-	for _, key := range keysOf(v, b) {
-		s.byKey.Set(key, kept{v})
-	}
-	s.count, s.bytes = s.count+1, s.bytes+size
-	s.used[b] += size
-}
-
-func (s *versions) drop(v *holdfast.StoredVersion) {
-	b, size := budgetOf(v), v.Size()
-	for _, key := range keysOf(v, b) {
-		s.byKey.Delete(key)
-	}
-	s.count, s.bytes = s.count-1, s.bytes-size
-	s.used[b] -= size
-	if s.used[b] == 0 {
-		delete(s.used, b)
-	}
-}
-
-// from yields the versions whose keys begin with a prefix, in order.
-func (s *versions) from(prefix string) iter.Seq[*holdfast.StoredVersion] {
-	return func(yield func(*holdfast.StoredVersion) bool) {
-		s.byKey.Ascend(prefix, func(key string, v kept) bool { return strings.HasPrefix(key, prefix) && yield(v.StoredVersion) })
-	}
-}
-
-// first returns the first version of from, or nil.
-func (s *versions) first(prefix string) *holdfast.StoredVersion {
-	for v := range s.from(prefix) {
-		return v
-	}
-	return nil
-}
-
-// last returns the newest version of an object, or nil.
-func (s *versions) last(kind holdfast.Kind, id string) (last *holdfast.StoredVersion) {
-	prefix := versionsOf(kind, id)
-	s.byKey.Descend(prefix+ordered(1<<64-1), func(key string, v kept) bool {
-		if strings.HasPrefix(key, prefix) {
-			last = v.StoredVersion
+// Versions yields the versions of an object's spec that are kept, oldest first, and last the present one. Those before it do not
+// depend on the floor.
+func (l Log) Versions(t *AnyTable, id string) iter.Seq[Version] {
+	return func(yield func(Version) bool) {
+		for v := range l.root.versions.OfObject(t.Kind(), id) {
+			if v.Until > l.revision {
+				continue
+			}
+			o := t.objects.Decode(records.Record{ID: id, Data: v.Object})
+			if !yield(Version{Object: o, Until: v.Until, Removal: v.Removal}) {
+				return
+			}
 		}
-		return false
-	})
+		if o := t.Get(l.root.view(l.revision), id); o != nil && !t.config.Kind.Passing {
+			yield(Version{Object: t.withoutStatus(o)})
+		}
+	}
+}
+
+// Version returns a version of an object's spec. ok is false if it is not kept.
+func (l Log) Version(t *AnyTable, id string, number uint64) (found Version, ok bool) {
+	for v := range l.Versions(t, id) {
+		if v.Number() == number {
+			return v, true
+		}
+	}
+	return Version{}, false
+}
+
+// SpecAt returns the spec that an object had at a revision, or nil if it did not exist. known is false if the version of that time is no
+// longer kept.
+func (l Log) SpecAt(t *AnyTable, id string, revision uint64) (o state.Object, known bool) {
+	first := true
+	for v := range l.Versions(t, id) {
+		switch {
+		case v.Since() > revision: // before it there was none, unless versions are missing
+			return nil, !first || v.Number() == 1
+		case v.Until == 0 || v.Until > revision:
+			return v.Object, true
+		}
+		first = false
+	}
+	return nil, true
+}
+
+// withoutStatus returns an object as it is in a Version.
+func (t *AnyTable) withoutStatus(o state.Object) state.Object {
+	return t.objects.Decode(records.Record{ID: o.GetID(), Data: t.objects.Essence(t.objects.Encode(o))})
+}
+
+// Specs returns a view that has only the given objects of one kind, such as the versions of their specs from a revision below the floor.
+func (l Log) Specs(t *AnyTable, revision uint64, objects []state.Object) ReadTx {
+	return &specsTx{l.root, revision, t, objects}
+}
+
+// specsTx is a view of the root in which other objects hide those of the root.
+type specsTx struct {
+	root     *root
+	revision uint64
+	table    *AnyTable
+	objects  []state.Object
+}
+
+// Revision returns the view's revision.
+func (p *specsTx) Revision() uint64 { return p.revision }
+
+func (p *specsTx) view() view { return view{txn: p.root.reader(), root: p.root, over: p} }
+
+// hides implements overlay.
+func (p *specsTx) hides(*AnyTable, records.Record) bool { return true }
+
+// get implements overlay.
+func (p *specsTx) get(t *AnyTable, id string, _ records.Record) (o state.Object, other bool) {
+	i := slices.IndexFunc(p.objects, func(o state.Object) bool { return t == p.table && o.GetID() == id })
+	if i < 0 {
+		return nil, true
+	}
+	return p.objects[i], true
+}
+
+// matching implements overlay.
+func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (found []hit) {
+	if t != p.table {
+		return nil
+	}
+	for _, o := range p.objects {
+		if h, ok := hitOf(x, o, value, prefix); ok {
+			found = append(found, h)
+		}
+	}
+	return sortHits(found)
+}
+
+// OnceNamed yields the IDs of the objects that had a name in an earlier version of their spec, ignoring case.
+func (l Log) OnceNamed(t *AnyTable, name string) iter.Seq[string] {
+	last := ""
+	return func(yield func(string) bool) {
+		for v := range l.root.versions.OfKind(t.Kind()) {
+			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.objects.Name(v.Object)), name) {
+				continue
+			}
+			last = v.ID
+			if !yield(v.ID) {
+				return
+			}
+		}
+	}
+}
+
+// ChangedSpecs returns the IDs of the objects whose spec changed after a revision, which may be below the floor, in order.
+func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
+	changed := map[string]bool{}
+	for v := range l.root.versions.OfKind(t.Kind()) {
+		if v.Until > after && v.Until <= l.revision {
+			changed[v.ID] = true
+		}
+	}
+	for r := range t.objects.From(l.root.reader(), "") {
+		if revision, _ := records.SpecAt(r.Data); revision > after && revision <= l.revision {
+			changed[r.ID] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(changed))
+}
+
+// RevisionAt returns the last revision whose time is not after a time. Below the floor, it is the last one that changed a spec by then,
+// as far as versions of specs are kept.
+func (l Log) RevisionAt(at time.Time) (last uint64) {
+	for revision := l.revision; revision > l.Floor(); revision-- { // the times are not sorted if a clock was wrong
+		if !l.root.log.TimeOf(revision).After(at) {
+			return revision
+		}
+	}
+	if l.revision <= l.Floor() && !l.root.At.After(at) {
+		return l.revision
+	}
+	note := func(revision uint64, when time.Time) {
+		if revision <= l.root.log.Floor() && !when.After(at) {
+			last = max(last, revision)
+		}
+	}
+	for v := range l.root.versions.All() {
+		note(records.SpecAt(v.Object))
+		if v.Removal != nil {
+			note(v.Until, Time(v.Removal.At))
+		}
+	}
+	for _, t := range tables {
+		if t.config.Kind.Passing {
+			continue
+		}
+		for r := range t.objects.From(l.root.reader(), "") {
+			note(records.SpecAt(r.Data))
+		}
+	}
 	return last
 }
 
-// versionEditor makes the versions of the next root.
-type versionEditor struct {
-	versions
-	copied bool // whether they no longer belong to the old root
+// SpecChange is a version of a spec, or the removal after one. Only Version decodes the object.
+type SpecChange struct {
+	Table    *AnyTable
+	ID       string
+	Revision uint64
+
+	data    []byte
+	removal *holdfast.Removal // set if this is the removal
 }
 
-func (e *versionEditor) edit() *versions {
-	if !e.copied {
-		e.byKey, e.used, e.copied = e.byKey.Copy(), maps.Clone(e.used), true
+// SpecChanges yields what is kept of the changes to the specs of a kind's objects, or of one object if id is not empty, in no order.
+func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
+	earlier := l.root.versions.OfKind(t.Kind())
+	if id != "" {
+		earlier = l.root.versions.OfObject(t.Kind(), id)
 	}
-	return &e.versions
-}
-
-// followAll keeps what a revision replaces or removes. t is its transaction.
-func (e *versionEditor) followAll(revision *logEntry, t *holdfast.Transaction, limits *holdfast.VersionLimits) {
-	for i, c := range revision.changes {
-		e.keep(c, t, t.Changes[i].Purge, limits)
-	}
-}
-
-// keep keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
-func (e *versionEditor) keep(c change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
-	if c.table.kind.Passing || !c.old.exists() {
-		return
-	}
-	kind, id, number := c.table.kind.Number, c.old.id, generation(c.old.data)
-	if purge && !c.now.exists() {
-		e.forget(kind, id)
-		return
-	}
-	if c.now.exists() && generation(c.now.data) == number {
-		return
-	}
-	v := &holdfast.StoredVersion{Kind: kind, ID: id, Number: number, Until: t.Revision, Object: c.table.essence(c.old.data)}
-	if !c.now.exists() {
-		v.Removal = &holdfast.Removal{At: t.At, Actor: t.Caller, Message: t.Message}
-	}
-	e.edit().add(v)
-	count := uint64(0)
-	for range e.from(versionsOf(kind, id)) {
-		count++
-	}
-	for ; count > limits.GetPerObject(); count-- {
-		e.drop(e.first(versionsOf(kind, id)))
-	}
-}
-
-// forget drops all versions of an object.
-func (e *versionEditor) forget(kind holdfast.Kind, id string) {
-	for v := e.first(versionsOf(kind, id)); v != nil; v = e.first(versionsOf(kind, id)) {
-		e.edit().drop(v)
-	}
-}
-
-// trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
-// whether there is an object now. isPerKind says whether each kind has the limit for itself.
-func (e *versionEditor) trim(limits *holdfast.VersionLimits, isPerKind bool, now time.Time, exists func(holdfast.Kind, string) bool) {
-	if limit := int(limits.Bytes); isPerKind { //nolint:gosec // limited by the rules for the cluster's spec
-		e.trimEach(limit)
-	} else {
-		e.trimTogether(limit)
-	}
-	for v := e.first(byRemoval); v != nil && isOverdue(v, limits, now); v = e.first(byRemoval) {
-		if e.last(v.Kind, v.ID) == v && !exists(v.Kind, v.ID) {
-			e.forget(v.Kind, v.ID)
-			continue
+	return func(yield func(SpecChange) bool) {
+		made := func(id string, data []byte) bool {
+			revision, _ := records.SpecAt(data)
+			return revision > l.revision || yield(SpecChange{Table: t, ID: id, Revision: revision, data: data})
 		}
-		e.edit().byKey.Delete(removalOf(v)) // the object came back after this removal
+		for v := range earlier {
+			removal := SpecChange{Table: t, ID: v.ID, Revision: v.Until, data: v.Object, removal: v.Removal}
+			if !made(v.ID, v.Object) || v.Removal != nil && v.Until <= l.revision && !yield(removal) {
+				return
+			}
+		}
+		txn := l.root.reader()
+		if id != "" {
+			if r := t.objects.Get(txn, id); r.Exists() {
+				made(id, r.Data)
+			}
+			return
+		}
+		for r := range t.objects.From(txn, "") {
+			if !made(r.ID, r.Data) {
+				return
+			}
+		}
 	}
+}
+
+// Name returns the name that the object had.
+func (c SpecChange) Name() string { return string(c.Table.objects.Name(c.data)) }
+
+// Action returns what happened to the object.
+func (c SpecChange) Action() holdfast.Action {
+	created, _ := protofield.Last(records.Field(records.Field(c.data, records.FieldMeta), records.FieldCreatedVersion), records.FieldFirst)
+	switch {
+	case c.removal != nil:
+		return holdfast.Action_ACTION_REMOVE
+	case created.Varint == c.Revision:
+		return holdfast.Action_ACTION_CREATE
+	}
+	return holdfast.Action_ACTION_UPDATE
+}
+
+// By returns who made the change, and the reason that they gave.
+func (c SpecChange) By() (actor, message string) {
+	if c.removal != nil {
+		return c.removal.Actor, c.removal.Message
+	}
+	meta := records.Field(c.data, records.FieldMeta)
+	return string(records.Field(meta, records.FieldSpecActor)), string(records.Field(meta, records.FieldSpecMessage))
+}
+
+// Version returns the version that the change has made or removed. Its Until is only set for a removal.
+func (c SpecChange) Version() Version {
+	v := Version{Object: c.Table.objects.Decode(records.Record{ID: c.ID, Data: c.Table.objects.Essence(c.data)})}
+	if c.removal != nil {
+		v.Until, v.Removal = c.Revision, c.removal
+	}
+	return v
 }
 
 // The default limits of versions.
@@ -209,7 +287,7 @@ func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
 		limits.Bytes = cmp.Or(h.VersionBytes, limits.Bytes)
 		limits.RemovedSeconds = cmp.Or(uint64(h.Removed.GetSeconds()), limits.RemovedSeconds) //nolint:gosec // never negative
 	}
-	if s.distrusted.Load() > s.root.Load().revision { // the entry may have a wrong time, by which nothing must be forgotten
+	if s.distrusted.Load() > s.root.Load().Revision { // the entry may have a wrong time, by which nothing must be forgotten
 		limits.RemovedSeconds = forever
 	}
 	return limits
@@ -220,7 +298,7 @@ func (s *MemoryStore) versionLimits() *holdfast.VersionLimits {
 func (s *MemoryStore) idleVersionLimits() *holdfast.VersionLimits {
 	limits, now := s.versionLimits(), s.opts.Clock().Round(0)
 	if s.opts.Distrusts == nil || !s.opts.Distrusts(now) {
-		idle := uint64(max(now.Sub(s.root.Load().at), 0) / time.Second) //nolint:gosec // not negative
+		idle := uint64(max(now.Sub(s.root.Load().At), 0) / time.Second) //nolint:gosec // not negative
 		limits.RemovedSeconds -= min(idle, limits.RemovedSeconds)
 	}
 	return limits
@@ -229,105 +307,13 @@ func (s *MemoryStore) idleVersionLimits() *holdfast.VersionLimits {
 // hasOverdueVersions reports whether a compaction would forget the versions of a removed object.
 func (s *MemoryStore) hasOverdueVersions() bool {
 	r := s.root.Load()
-	oldest := r.versions.oldestRemoval()
-	return oldest != nil && isOverdue(oldest, s.idleVersionLimits(), r.at)
+	oldest := r.versions.OldestRemoval()
+	return oldest != nil && versions.IsOverdue(oldest, s.idleVersionLimits(), r.At)
 }
 
-// oldestRemoval returns the version that the earliest removal has ended, or nil.
-func (s *versions) oldestRemoval() *holdfast.StoredVersion { return s.first(byRemoval) }
-
-// all yields all versions, in the order of their keys.
-func (s *versions) all() iter.Seq[*holdfast.StoredVersion] { return s.from(byObject) }
-
-// ofKind yields the versions of a kind's objects, by ID and number.
-func (s *versions) ofKind(kind holdfast.Kind) iter.Seq[*holdfast.StoredVersion] {
-	return s.from(versionsIn(kind))
-}
-
-// ofObject yields the versions of an object, oldest first.
-func (s *versions) ofObject(kind holdfast.Kind, id string) iter.Seq[*holdfast.StoredVersion] {
-	return s.from(versionsOf(kind, id))
-}
-
-// Count returns the number of versions.
-func (s *versions) Count() int { return s.count }
-
-// Bytes returns the size of all versions.
-func (s *versions) Bytes() int { return s.bytes }
-
-// versionKey returns text that sorts versions by kind, ID and number.
-func versionKey(v *holdfast.StoredVersion) string {
-	return versionsOf(v.Kind, v.ID) + ordered(v.Number)
-}
-
-// editor returns an editor that begins with these versions, and never changes them.
-func (s *versions) editor() versionEditor { return versionEditor{versions: *s} }
-
-// result returns the versions after all edits.
-func (e *versionEditor) result() versions { return e.versions }
-
-// isOverdue reports whether the removal that ended a version was too long ago.
-func isOverdue(v *holdfast.StoredVersion, limits *holdfast.VersionLimits, now time.Time) bool {
-	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
-	return now.Sub(timeOfStamp(v.Removal.At)) > longest
-}
-
-// The numbers of fields that all kinds have.
-const (
-	fieldMeta  = 2
-	fieldSpec  = 3 // or the annotations, in a kind without a spec
-	fieldFirst = 1 // the annotations in a spec, the name in annotations, and the number in a version
-
-	fieldUpdatedAt   = 3 // these are in the meta
-	fieldGeneration  = 1001
-	fieldSpecVersion = 1003
-	fieldSpecAt      = 1004
-)
-
-// part returns the content of a field in an encoded message, without decoding the message. It is nil if the field is not there.
-func part(data []byte, field protowire.Number) []byte {
-	f, _ := protofield.Last(data, field)
-	return f.Bytes
-}
-
-// generation returns the generation of an encoded object.
-func generation(data []byte) uint64 {
-	f, _ := protofield.Last(part(data, fieldMeta), fieldGeneration)
-	return f.Varint
-}
-
-// hasResources reports whether this is the table of resources.
-func (t *tree) hasResources() bool { return t.kind.Number == holdfast.Kind_KIND_RESOURCE }
-
-// hasSpec reports whether the kind has a spec, and not only annotations.
-func (t *tree) hasSpec() bool { return strings.HasPrefix(t.kind.Annotations, "spec.") }
-
-// name returns the name in the annotations of an encoded object.
-func (t *tree) name(data []byte) []byte {
-	annotations := part(data, fieldSpec)
-	if t.hasSpec() {
-		annotations = part(annotations, fieldFirst)
+// DefaultVersionLimits returns how much is kept of earlier specs if the cluster's spec sets no limits.
+func DefaultVersionLimits() *holdfast.VersionLimits {
+	return &holdfast.VersionLimits{
+		PerObject: defaultVersions, Bytes: defaultVersionBytes, RemovedSeconds: uint64(defaultRemoved / time.Second),
 	}
-	return part(annotations, fieldFirst)
-}
-
-// essence returns an encoded object without its status: only the ID, the meta and the spec.
-func (t *tree) essence(data []byte) []byte {
-	hasSpec := t.hasSpec()
-	if !hasSpec && (!t.hasResources() || part(data, fieldResourceStatus) == nil) {
-		return data
-	}
-	var short []byte
-	for f, err := range protofield.All(data) {
-		if err != nil { // impossible: the leader encoded it
-			panic(fmt.Sprintf("store: decode a %s: %v", t.kind.Noun, err))
-		}
-		if f.Number <= fieldSpec || !hasSpec && f.Number != fieldResourceStatus {
-			short = append(short, f.Raw...)
-		}
-	}
-	if len(short) == len(data) {
-		return data // to share its memory with the change log
-	}
-	return short
 }

@@ -4,10 +4,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gogo/protobuf/types"
-
 	"holdfast/api/holdfast"
-	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/lazymap"
+	"holdfast/manager/state/store/internal/records"
 )
 
 // KindSet is a set of kinds of objects. The zero value is the empty set.
@@ -17,30 +17,13 @@ type KindSet uint64
 func Kinds(kinds ...holdfast.Kind) KindSet {
 	var set KindSet
 	for _, k := range kinds {
-		set |= KindSet(bit(k))
+		set |= KindSet(changelog.KindsOf(k))
 	}
 	return set
 }
 
 // Has reports whether a kind is in the set.
-func (s KindSet) Has(k holdfast.Kind) bool { return kindMask(s).has(k) }
-
-// kindMask is a set of kinds of objects. The zero value is the empty set.
-type kindMask uint64
-
-// bit returns the set with one kind. No two kinds share a bit: SwarmKit's numbers are small, and ours start at 1000.
-func bit(k holdfast.Kind) kindMask { return 1 << (uint(k) % 64) }
-
-// has reports whether a kind is in the set.
-func (s kindMask) has(k holdfast.Kind) bool { return s&bit(k) != 0 }
-
-// changedKinds returns the kinds of the entry's changes.
-func (e *logEntry) changedKinds() (set kindMask) {
-	for i := range e.changes {
-		set |= bit(e.changes[i].table.kind.Number)
-	}
-	return set
-}
+func (s KindSet) Has(k holdfast.Kind) bool { return changelog.Kinds(s).Has(k) }
 
 // Interest selects the changes that wake a sleeper: all changes to some kinds, and changes to objects of other kinds
 // that have, or had before, a given value in an index. It must not be changed once it is in use.
@@ -110,7 +93,7 @@ func (w *Waker) Sleep(interest Interest, after uint64) bool {
 			return false
 		}
 	}
-	w.asleep, w.interest, w.after = true, interest, max(after, w.store.root.Load().revision)
+	w.asleep, w.interest, w.after = true, interest, max(after, w.store.root.Load().Revision)
 	s.add(w)
 	return true
 }
@@ -122,7 +105,7 @@ func (w *Waker) Wake() uint64 {
 	defer w.store.events.mu.Unlock()
 	if w.asleep { // no change has woken it
 		w.store.events.sleepers.remove(w)
-		w.after = max(w.after, w.store.root.Load().revision)
+		w.after = max(w.after, w.store.root.Load().Revision)
 	}
 	select {
 	case <-w.c:
@@ -133,23 +116,14 @@ func (w *Waker) Wake() uint64 {
 
 func (s *sleepers) add(w *Waker) {
 	if w.interest.Kinds != 0 {
-		s.byKinds = with(s.byKinds, w.interest.Kinds, with(s.byKinds[w.interest.Kinds], w, struct{}{}))
+		s.byKinds = lazymap.With(s.byKinds, w.interest.Kinds, lazymap.With(s.byKinds[w.interest.Kinds], w, struct{}{}))
 	}
 	for _, v := range w.interest.Values {
 		byIndex := s.byValue[v.Kind]
 		byValue := byIndex[v.Index]
-		byValue = with(byValue, v.Value, with(byValue[v.Value], w, struct{}{}))
-		s.byValue = with(s.byValue, v.Kind, with(byIndex, v.Index, byValue))
+		byValue = lazymap.With(byValue, v.Value, lazymap.With(byValue[v.Value], w, struct{}{}))
+		s.byValue = lazymap.With(s.byValue, v.Kind, lazymap.With(byIndex, v.Index, byValue))
 	}
-}
-
-// with returns m with an entry added. It creates the map if m is nil.
-func with[K comparable, V any](m map[K]V, key K, value V) map[K]V {
-	if m == nil {
-		m = map[K]V{}
-	}
-	m[key] = value
-	return m
 }
 
 // remove removes a waker, and the maps that are empty after that.
@@ -174,27 +148,27 @@ func (s *sleepers) remove(w *Waker) {
 }
 
 // committed wakes all whose interest includes one of the entry's changes.
-func (s *sleepers) committed(e *logEntry) {
-	for i := range e.changes {
-		s.note(e.changes[i].table.kind.Number, e.revision)
+func (s *sleepers) committed(e *changelog.Entry) {
+	for i := range e.Changes {
+		s.note(e.Changes[i].Table.Kind.Number, e.Revision)
 	}
-	kinds := KindSet(e.changedKinds())
+	kinds := KindSet(e.ChangedKinds())
 	for set, wakers := range s.byKinds {
 		if set&kinds != 0 {
-			s.wakeAll(wakers, e.revision, objectKey{}) // trackers wait only for values
+			s.wakeAll(wakers, e.Revision, records.Key{}) // trackers wait only for values
 		}
 	}
-	for i := range e.changes {
-		c := &e.changes[i]
-		for index, byValue := range s.byValue[c.table.kind.Number] {
-			for _, value := range e.values(i, tables[c.table.position].index(index)) {
-				s.wakeAll(byValue[value], e.revision, c.key())
+	for i := range e.Changes {
+		c := &e.Changes[i]
+		for index, byValue := range s.byValue[c.Table.Kind.Number] {
+			for _, value := range e.Values(i, tables[c.Table.Position].index(index)) {
+				s.wakeAll(byValue[value], e.Revision, c.Key())
 			}
 		}
 	}
 }
 
-func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64, changed objectKey) {
+func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64, changed records.Key) {
 	for w := range wakers {
 		if w.tracker != nil {
 			w.tracker.note(changed)
@@ -205,14 +179,14 @@ func (s *sleepers) wakeAll(wakers map[*Waker]struct{}, revision uint64, changed 
 }
 
 func (s *sleepers) note(kind holdfast.Kind, revision uint64) {
-	s.changed = with(s.changed, kind, revision)
+	s.changed = lazymap.With(s.changed, kind, revision)
 }
 
 // replaced wakes all, after a snapshot has replaced the state. was is the revision before that.
 func (s *sleepers) replaced(was uint64, next *root) {
 	s.changed = nil
 	for _, t := range tables {
-		s.note(t.Kind(), next.log.lastChangeTo(t.Kind()))
+		s.note(t.Kind(), next.log.LastChangeTo(t.Kind()))
 	}
 
 	var all []*Waker
@@ -251,49 +225,82 @@ func (s *MemoryStore) LastChanged(kinds ...holdfast.Kind) (revision uint64) {
 	return revision
 }
 
-// Entry is one revision of the log. It is cheaper than Revision, for readers of many revisions.
-type Entry struct{ e *logEntry }
+// maxTracked limits the number of IDs that a Tracker collects. If more objects change, Take reports that any object may have changed.
+const maxTracked = 1024
 
-// Revision returns the entry's revision.
-func (e Entry) Revision() uint64 { return e.e.revision }
+// Tracker collects the IDs of the changed objects that have, or had before the change, one of some values in an index. Unlike a Waker,
+// it is never woken by other objects of the same kind, and it goes on collecting while its goroutine is busy. Only one goroutine may
+// use it.
+type Tracker struct {
+	// C receives a value when there is something to take.
+	C     <-chan struct{}
+	waker *Waker // stays among the sleepers until Stop
 
-// Changes returns the entry's changes. They are shared with the log and must not be changed.
-func (e Entry) Changes() []state.Change { return e.e.decoded() }
+	// The fields below are guarded by the store's events.mu.
+	changed map[records.Key]struct{}
+	unknown bool // any object may have changed
+}
 
-// Encoded returns the new version of the object in a change, in its encoded form, or nil if the object was removed. It is
-// shared with the log and must not be changed.
-func (e Entry) Encoded(change int) []byte { return e.e.changes[change].now.data }
+// Track turns a waker that is awake into a tracker for some values. Do not use the waker afterwards, and call Stop when you are done.
+func (w *Waker) Track(values ...Value) *Tracker {
+	s := w.store
+	t := &Tracker{C: w.C, waker: w, unknown: true}
+	s.events.mu.Lock()
+	defer s.events.mu.Unlock()
+	w.asleep, w.interest, w.tracker = true, Interest{Values: values}, t
+	s.events.sleepers.add(w)
+	return t
+}
 
-// At returns the time of the transaction. It is shared with the log and must not be changed.
-func (e Entry) At() *types.Timestamp { return e.e.at }
-
-// Request returns the request that made the change.
-func (e Entry) Request() state.Request { return e.e.request() }
-
-// maxEntriesBytes is the size at which Entries stops, even if there is room in the buffer: a slow reader keeps the
-// entries in memory.
-const maxEntriesBytes = 1 << 20
-
-// Entries appends the revisions after the given one to buffer, oldest first, until its capacity is used. It also
-// returns the revision from which the next call continues. It fails with errkind.OutOfRange, with the floor in the
-// error, if some of the revisions were compacted. A revision that does not exist yet is not an error. It does not
-// block.
-func (s *MemoryStore) Entries(after uint64, buffer []Entry) ([]Entry, uint64, error) {
-	r := s.root.Load()
-	if after >= r.revision {
-		return buffer, after, nil
+// Take returns a view of the last committed revision, and the sorted IDs of the objects of one kind that have changed between the previous
+// call and that view. Changes to other kinds are forgotten. known is false if any object may have changed: at the first call, after a
+// snapshot has replaced the state, and after very many changes.
+func (t *Tracker) Take(kind holdfast.Kind) (tx ReadTx, ids []string, known bool) {
+	s := t.waker.store
+	s.events.mu.Lock()
+	tx, changed, known := s.Root(), t.changed, !t.unknown
+	t.changed, t.unknown = nil, false
+	select {
+	case <-t.C:
+	default:
 	}
-	if err := r.check(after); err != nil {
-		return buffer, after, err
-	}
-	bytes := 0
-	for e := range r.log.forward(after, r.revision, allBlocks) {
-		if len(buffer) == cap(buffer) || bytes > maxEntriesBytes {
-			return buffer, after, nil
+	s.events.mu.Unlock()
+	for key := range changed {
+		if key.Kind == kind {
+			ids = append(ids, key.ID)
 		}
-		buffer = append(buffer, Entry{e})
-		after = e.revision
-		bytes += e.weight() // a removal is small, but its entry has the whole object
 	}
-	return buffer, after, nil
+	slices.Sort(ids)
+	return tx, ids, known
+}
+
+// Stop ends the tracking.
+func (t *Tracker) Stop() {
+	events := &t.waker.store.events
+	events.mu.Lock()
+	defer events.mu.Unlock()
+	events.sleepers.remove(t.waker)
+}
+
+// note records the change of an object. The caller holds events.mu.
+func (t *Tracker) note(key records.Key) {
+	if t.unknown || len(t.changed) == maxTracked {
+		t.noteAll()
+		return
+	}
+	t.changed = lazymap.With(t.changed, key, struct{}{})
+	t.signal()
+}
+
+// noteAll records that any object may have changed. The caller holds events.mu.
+func (t *Tracker) noteAll() {
+	t.changed, t.unknown = nil, true
+	t.signal()
+}
+
+func (t *Tracker) signal() {
+	select {
+	case t.waker.c <- struct{}{}:
+	default:
+	}
 }

@@ -4,13 +4,17 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
+	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/lazymap"
 )
 
 // Create adds an object. It generates an ID if there is none, and sets Meta. The store keeps a copy of o and returns
@@ -76,7 +80,7 @@ func (t *AnyTable) Delete(tx *Tx, id string) (state.Object, error) {
 
 // Purge forgets the earlier versions of an object's spec. It has an effect only in a transaction that removes the object.
 func (t *AnyTable) Purge(tx *Tx, id string) {
-	tx.purged = with(tx.purged, objectKey{t.Kind(), id}, true)
+	tx.purged = lazymap.With(tx.purged, t.objects.Key(id), true)
 }
 
 // CheckSpecVersion fails with errkind.OutOfSequence if the spec of o has changed after revision seen, which a new spec
@@ -153,15 +157,15 @@ func (t *AnyTable) checkName(tx *Tx, o state.Object) error {
 
 // having yields the IDs of the objects with a value in an index. It decodes no object.
 func (t *AnyTable) having(tx *Tx, index, value string) iter.Seq[string] {
-	begin := indexValue(slices.IndexFunc(t.kept, func(f *field) bool { return f.Name == index }), value)
+	begin := indexes.Value(slices.IndexFunc(t.kept, func(f *field) bool { return f.Name == index }), value)
 	return func(yield func(string) bool) {
-		for _, id := range tx.ahead.having(t.Kind(), begin) {
+		for _, id := range tx.ahead.Having(t.Kind(), begin) {
 			if !yield(id) {
 				return
 			}
 		}
-		for key := range tx.root.keys.from(t.objects, begin+"\x00") {
-			if id := string(idIn(key)); tx.ahead.at(objectKey{t.Kind(), id}) == nil && !yield(id) {
+		for key := range tx.root.keys.From(t.objects, begin+"\x00") {
+			if id := string(indexes.IDIn(key)); tx.ahead.At(t.objects.Key(id)) == nil && !yield(id) {
 				return
 			}
 		}
@@ -175,7 +179,7 @@ func CountHeld(tx ReadTx, field, prefix string) (n uint64) {
 		if at < 0 {
 			continue
 		}
-		for range tx.view().root.keys.from(t.objects, indexValue(at, prefix)) {
+		for range tx.view().root.keys.From(t.objects, indexes.Value(at, prefix)) {
 			n++
 		}
 	}
@@ -188,3 +192,34 @@ func outOfSequence(code errcode.Code, field string, seen, changed, now uint64) *
 	e.Seen, e.Now = seen, now
 	return e
 }
+
+// Import stores an object as the managers of a Docker swarm have it, in place of the one with the same ID. It keeps all fields, also those
+// that would conflict with other objects here: the swarm has its own rules. Of the meta it keeps the times, and the version as the swarm's.
+func (t *AnyTable) Import(tx *Tx, o state.Object) error {
+	o = t.config.Kind.Copy(o)
+	given, old := o.GetMeta(), t.Get(tx, o.GetID())
+	var m api.Meta
+	if old == nil {
+		m = tx.createdMeta(t, tx.lastGeneration(t, o.GetID()))
+	} else {
+		m = tx.updatedMeta(t, old.GetMeta(), !old.SameSpec(o))
+	}
+	m.CreatedAt, m.UpdatedAt, m.SwarmVersion = given.CreatedAt, given.UpdatedAt, &api.Version{Index: given.Version.Index}
+	o.SetMeta(m)
+	return tx.record(t, state.Change{Kind: t.Kind(), Old: old, New: o})
+}
+
+// Follow notes that the store has everything up to an index of a Docker swarm's log once this transaction is applied. It happened at the
+// given time, which becomes the transaction's, unless the clocks contradict that.
+func (tx *Tx) Follow(index uint64, at time.Time) {
+	tx.followed = index
+	if at.After(tx.since) && at.Before(tx.now) {
+		tx.now, tx.at = at, Timestamp(at)
+	}
+}
+
+// Followed returns the index of a Docker swarm's log in the last applied transaction that had one, or 0.
+func (s *MemoryStore) Followed() uint64 { return s.root.Load().followed }
+
+// Changes returns what the transaction has changed so far.
+func (tx *Tx) Changes() []state.Change { return tx.changelist() }

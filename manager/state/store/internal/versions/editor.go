@@ -1,0 +1,93 @@
+package versions
+
+import (
+	"maps"
+	"time"
+
+	"holdfast/api/holdfast"
+	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/records"
+)
+
+// Editor makes the versions of the next root.
+type Editor struct {
+	Set
+	copied bool // whether they no longer belong to the old root
+}
+
+// Editor returns an editor that begins with these versions, and never changes them.
+func (s *Set) Editor() Editor { return Editor{Set: *s} }
+
+func (e *Editor) edit() *Set {
+	if !e.copied {
+		e.byKey, e.used, e.copied = e.byKey.Copy(), maps.Clone(e.used), true
+	}
+	return &e.Set
+}
+
+// Follow keeps what a revision replaces or removes. t is its transaction.
+func (e *Editor) Follow(revision *changelog.Entry, t *holdfast.Transaction, limits *holdfast.VersionLimits) {
+	for i, c := range revision.Changes {
+		e.keep(c, t, t.Changes[i].Purge, limits)
+	}
+}
+
+// keep keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
+func (e *Editor) keep(c changelog.Change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
+	if c.Table.Kind.Passing || !c.Old.Exists() {
+		return
+	}
+	kind, id, number := c.Table.Kind.Number, c.Old.ID, records.Generation(c.Old.Data)
+	if purge && !c.New.Exists() {
+		e.forget(kind, id)
+		return
+	}
+	if c.New.Exists() && records.Generation(c.New.Data) == number {
+		return
+	}
+	v := &holdfast.StoredVersion{Kind: kind, ID: id, Number: number, Until: t.Revision, Object: c.Table.Essence(c.Old.Data)}
+	if !c.New.Exists() {
+		v.Removal = &holdfast.Removal{At: t.At, Actor: t.Caller, Message: t.Message}
+	}
+	e.edit().Add(v)
+	count := uint64(0)
+	for range e.from(versionsOf(kind, id)) {
+		count++
+	}
+	for ; count > limits.GetPerObject(); count-- {
+		e.drop(e.first(versionsOf(kind, id)))
+	}
+}
+
+// forget drops all versions of an object.
+func (e *Editor) forget(kind holdfast.Kind, id string) {
+	for v := e.first(versionsOf(kind, id)); v != nil; v = e.first(versionsOf(kind, id)) {
+		e.edit().drop(v)
+	}
+}
+
+// Trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
+// whether there is an object now. isPerKind says whether each kind has the limit for itself.
+func (e *Editor) Trim(limits *holdfast.VersionLimits, isPerKind bool, now time.Time, exists func(holdfast.Kind, string) bool) {
+	if limit := int(limits.Bytes); isPerKind { //nolint:gosec // limited by the rules for the cluster's spec
+		e.trimEach(limit)
+	} else {
+		e.trimTogether(limit)
+	}
+	for v := e.first(byRemoval); v != nil && IsOverdue(v, limits, now); v = e.first(byRemoval) {
+		if e.Last(v.Kind, v.ID) == v && !exists(v.Kind, v.ID) {
+			e.forget(v.Kind, v.ID)
+			continue
+		}
+		e.edit().byKey.Delete(removalOf(v)) // the object came back after this removal
+	}
+}
+
+// Result returns the versions after all edits.
+func (e *Editor) Result() Set { return e.Set }
+
+// IsOverdue reports whether the removal that ended a version was too long ago.
+func IsOverdue(v *holdfast.StoredVersion, limits *holdfast.VersionLimits, now time.Time) bool {
+	longest := time.Duration(limits.RemovedSeconds) * time.Second //nolint:gosec // limited by the rules for the cluster's spec
+	return now.Sub(records.Time(v.Removal.At)) > longest
+}
