@@ -1,153 +1,23 @@
 package manager_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/gogo/protobuf/types"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/errkind"
 	"holdfast/internal/encoding/codec"
 	"holdfast/manager"
-	"holdfast/manager/state/raft"
 )
-
-// running is a manager that runs in this process.
-type running struct {
-	*manager.Manager
-	ready manager.Ready
-}
-
-// firstAddr is the address in a new cluster's membership until its first manager reports the real one.
-const firstAddr = "127.0.0.1:1"
-
-// start runs a manager until the test ends.
-func start(t testing.TB, dir string, cfg manager.Config) running {
-	t.Helper()
-	ready := make(chan manager.Ready, 1)
-	cfg.StateDir = dir
-	cfg.Control = filepath.Join(dir, "s")
-	cfg.Remote = "127.0.0.1:0"
-	cfg.Hostname = filepath.Base(dir)
-	cfg.Logger = slog.New(slog.DiscardHandler)
-	cfg.Ready = func(r manager.Ready) { ready <- r }
-	if cfg.Join == "" {
-		if _, err := manager.Init(dir, firstAddr, cfg.Hostname); err != nil && !errkind.Is(err, errkind.Exists) {
-			t.Fatal(err)
-		}
-	}
-	m, err := manager.Open(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- m.Run(ctx) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil && !errors.Is(err, raft.ErrRemoved) {
-			t.Errorf("manager %s: %v", cfg.Hostname, err)
-		}
-	})
-	select {
-	case r := <-ready:
-		return running{m, r}
-	case err := <-done:
-		done <- err
-		t.Fatalf("manager %s: %v", cfg.Hostname, err)
-	}
-	panic("unreachable")
-}
-
-// startThree runs a cluster of three managers. The first one leads.
-func startThree(t testing.TB, cfg manager.Config) []running {
-	t.Helper()
-	base, err := os.MkdirTemp("", "hf") // the path of a socket is limited to 107 characters
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := os.RemoveAll(base); err != nil {
-			t.Error(err)
-		}
-	})
-	first := start(t, filepath.Join(base, "m1"), cfg)
-	resp, err := api.NewControlClient(first.control(t)).ListClusters(t.Context(), &api.ListClustersRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg.Join, cfg.Token = first.ready.Remote, resp.Clusters[0].RootCA.JoinTokens.Manager
-	return []running{first, start(t, filepath.Join(base, "m2"), cfg), start(t, filepath.Join(base, "m3"), cfg)}
-}
-
-// control returns a connection to the control socket.
-func (r running) control(t testing.TB) *grpc.ClientConn {
-	t.Helper()
-	return dial(t, "unix://"+r.ready.Control, insecure.NewCredentials())
-}
-
-// remote returns a connection for a person called jane, through the network.
-func (r running) remote(t testing.TB) *grpc.ClientConn {
-	t.Helper()
-	keys := ca.NewKeychain(time.Now)
-	b, err := ca.ParseBundle(r.certificate(t))
-	if err == nil {
-		err = keys.Replace(b)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dial(t, r.ready.Remote, keys.Client())
-}
-
-// certificate returns a client certificate for a person called jane, as ctl writes it to a file.
-func (r running) certificate(t testing.TB) []byte {
-	t.Helper()
-	key, request, err := ca.NewRequest()
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := holdfast.NewClusterClient(r.control(t)).IssueCertificate(t.Context(), &holdfast.IssueCertificateRequest{
-		Name: "jane", CSR: request, TTL: types.DurationProto(time.Hour),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return ca.Bundle{Chain: resp.Certificate, Key: key, Roots: resp.Roots}.Encode()
-}
-
-func dial(t testing.TB, target string, creds credentials.TransportCredentials) *grpc.ClientConn {
-	t.Helper()
-	conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(creds),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := conn.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return conn
-}
 
 // BenchmarkCreate creates services over gRPC on the leader of three managers, with a real log on disk. "serial"
 // allows one transaction at a time, like a store that holds its lock during a round of consensus.

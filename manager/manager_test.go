@@ -17,19 +17,14 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
 	"holdfast/internal/rpc/wire"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/call"
 	"holdfast/manager/state/raft"
 )
 
-func serviceSpec(name string) *api.ServiceSpec {
-	return &api.ServiceSpec{
-		Annotations: api.Annotations{Name: name},
-		Task:        api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "nginx"}}},
-		Mode:        &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
-	}
-}
+func serviceSpec(name string) *api.ServiceSpec { return inprocess.ServiceSpec(name) }
 
 // Any manager accepts a write. A retry through another manager, or through its other listener, gets the first
 // outcome, and a read from any manager shows it.
@@ -133,14 +128,7 @@ const electionTimeout = raft.DefaultElectionTicks * raft.DefaultTick
 // eventually waits until ok returns true, and fails the test if it does not within a minute.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
-	timeout := time.After(time.Minute)
-	for !ok() {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-timeout:
-			t.Fatal("the condition did not become true within a minute")
-		}
-	}
+	inprocess.Eventually(t, ok)
 }
 
 // An idle cluster writes nothing.

@@ -1,9 +1,11 @@
-package manager_test
+package backup_test
 
 import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,6 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
 	"holdfast/manager/backup"
 	"holdfast/manager/state/store"
@@ -30,15 +33,19 @@ func getBackup(ctx context.Context, conn *grpc.ClientConn) (*backup.Reader, erro
 // store can load it. The audit log has the call.
 func TestBackup(t *testing.T) {
 	t.Parallel()
-	log := &buffer{}
-	managers := startThree(t, manager.Config{AuditLog: log})
-	jane := api.NewControlClient(managers[0].remote(t))
+	log, err := os.Create(filepath.Join(t.TempDir(), "audit"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { log.Close() }) //nolint:errcheck,gosec // the test has read it
+	managers := inprocess.StartThree(t, manager.Config{AuditLog: log})
+	jane := api.NewControlClient(managers[0].Remote(t))
 	ctx, stop := context.WithCancel(t.Context())
 	written := make(chan error, 1)
 	go func() {
 		var err error
 		for i := 0; err == nil; i++ {
-			_, err = jane.CreateService(ctx, &api.CreateServiceRequest{Spec: serviceSpec(fmt.Sprintf("s%d", i))})
+			_, err = jane.CreateService(ctx, &api.CreateServiceRequest{Spec: inprocess.ServiceSpec(fmt.Sprintf("s%d", i))})
 		}
 		written <- err
 	}()
@@ -50,7 +57,7 @@ func TestBackup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, conn := range []*grpc.ClientConn{m.control(t), m.remote(t)} {
+		for _, conn := range []*grpc.ClientConn{m.Control(t), m.Remote(t)} {
 			r, err := getBackup(t.Context(), conn)
 			if err != nil {
 				t.Fatal(err)
@@ -69,7 +76,11 @@ func TestBackup(t *testing.T) {
 		t.Error(err)
 	}
 	var outcomes []string
-	for text := range strings.Lines(log.String()) {
+	audit, err := os.ReadFile(log.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text := range strings.Lines(string(audit)) {
 		var l struct{ Method, Outcome string }
 		if err := json.Unmarshal([]byte(text), &l); err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package manager_test
+package writeapi_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
@@ -17,13 +18,13 @@ import (
 // TestLargestTransaction finds the largest transaction that is accepted, and reads its objects from every manager.
 func TestLargestTransaction(t *testing.T) {
 	prereq.Long(t)
-	managers := startThree(t, manager.Config{})
+	managers := inprocess.StartThree(t, manager.Config{})
 
 	// With the race detector on a busy machine, such a write can outlast the election timeout. The Go client retries it, and the reads.
 	follower := managers[1]
-	c := must(client.New(client.Options{
-		Endpoints: []string{follower.ready.Remote}, Certificate: follower.certificate(t), RetryFor: time.Minute,
-	}))
+	c := newClient(t, client.Options{
+		Endpoints: []string{follower.Ready.Remote}, Certificate: follower.Certificate(t), RetryFor: time.Minute,
+	})
 	defer c.Close()
 
 	const step = 128
@@ -45,7 +46,7 @@ func TestLargestTransaction(t *testing.T) {
 		t.Logf("accepted with %d bytes", request.Size())
 		for i, m := range managers {
 			id := resp.Objects[4].GetConfig().ID
-			reader := must(client.New(client.Options{Endpoints: []string{"unix://" + m.ready.Control}, RetryFor: time.Minute}))
+			reader := newClient(t, client.Options{Endpoints: []string{"unix://" + m.Ready.Control}, RetryFor: time.Minute})
 			defer reader.Close()
 			got, err := api.NewControlClient(reader.Conn()).GetConfig(t.Context(), &api.GetConfigRequest{ConfigID: id})
 			if err != nil || len(got.Config.Spec.Data) != len(request.Operations[4].GetCreate().GetConfig().Spec.Data) {
@@ -54,4 +55,13 @@ func TestLargestTransaction(t *testing.T) {
 		}
 		return
 	}
+}
+
+func newClient(t *testing.T, o client.Options) *client.Client {
+	t.Helper()
+	c, err := client.New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

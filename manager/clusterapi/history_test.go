@@ -1,4 +1,4 @@
-package manager_test
+package clusterapi_test
 
 import (
 	"fmt"
@@ -11,16 +11,17 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/wire"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
 )
 
 // The leader compacts history that exceeds the cluster's spec, and all members get the same floor.
 func TestHistoryIsBounded(t *testing.T) {
 	t.Parallel()
-	managers := startThree(t, manager.Config{})
-	control := api.NewControlClient(managers[1].remote(t))
+	managers := inprocess.StartThree(t, manager.Config{})
+	control := api.NewControlClient(managers[1].Remote(t))
 	create := func(name string) uint64 {
-		resp, err := control.CreateService(t.Context(), &api.CreateServiceRequest{Spec: serviceSpec(name)})
+		resp, err := control.CreateService(t.Context(), &api.CreateServiceRequest{Spec: inprocess.ServiceSpec(name)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -60,17 +61,17 @@ func TestHistoryIsBounded(t *testing.T) {
 		return true
 	}
 	at := keep(api.HistoryConfig{Revisions: 5, Recent: &types.Duration{}})
-	eventually(t, func() bool { return settled(at-5, 5) })
+	inprocess.Eventually(t, func() bool { return settled(at-5, 5) })
 	for i := range 12 {
 		at = create(fmt.Sprint("more", i))
 	}
-	eventually(t, func() bool { return settled(at-5, 5) })
+	inprocess.Eventually(t, func() bool { return settled(at-5, 5) })
 	at = keep(api.HistoryConfig{Age: &types.Duration{Nanos: 1}})
-	eventually(t, func() bool { return settled(at, 0) })
+	inprocess.Eventually(t, func() bool { return settled(at, 0) })
 
 	for i, m := range managers {
 		ctx := metadata.AppendToOutgoingContext(t.Context(), wire.Read, fmt.Sprintf("at=%d", at-1))
-		_, err := api.NewControlClient(m.remote(t)).ListServices(ctx, &api.ListServicesRequest{})
+		_, err := api.NewControlClient(m.Remote(t)).ListServices(ctx, &api.ListServicesRequest{})
 		if !errkind.Is(errkind.FromStatus(err), errkind.OutOfRange) {
 			t.Errorf("below the floor of manager %d: %v", i+1, err)
 		}
@@ -80,16 +81,16 @@ func TestHistoryIsBounded(t *testing.T) {
 // Any manager accepts a compaction.
 func TestCompactThroughAFollower(t *testing.T) {
 	t.Parallel()
-	managers := startThree(t, manager.Config{})
+	managers := inprocess.StartThree(t, manager.Config{})
 	asked := managers[2]
-	client := holdfast.NewClusterClient(asked.remote(t))
+	client := holdfast.NewClusterClient(asked.Remote(t))
 	for _, revision := range []uint64{2, 0} {
 		now := asked.Counters().Store.Revision
 		r, err := client.Compact(t.Context(), &holdfast.CompactRequest{Revision: revision})
 		if err != nil || revision > 0 && r.Floor != revision || revision == 0 && r.Floor < now {
 			t.Fatalf("compact %d: %v, %v", revision, r, err)
 		}
-		eventually(t, func() bool {
+		inprocess.Eventually(t, func() bool {
 			for _, m := range managers {
 				if m.Counters().Store.Floor != r.Floor {
 					return false

@@ -1,4 +1,4 @@
-package manager_test
+package controlapi_test
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/rpc/wire"
 	"holdfast/internal/testsupport/compat"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
 )
 
@@ -81,7 +82,7 @@ func checkSwarmKitClient[T any, P specOf[T]](
 // A follower gives a call a request ID when it forwards it, which must not make the leader take the caller for one of Holdfast's.
 func TestSwarmKitClientLosesNoField(t *testing.T) {
 	t.Parallel()
-	c := api.NewControlClient(startThree(t, manager.Config{})[1].control(t))
+	c := api.NewControlClient(inprocess.StartThree(t, manager.Config{})[1].Control(t))
 	hour := types.DurationProto(time.Hour)
 
 	service := func(name string, job bool, change func(*api.ServiceSpec)) (*api.ServiceSpec, updater[*api.ServiceSpec]) {
