@@ -13,7 +13,17 @@ const Newest = 7
 
 // all returns the table. It has the stored fields that an earlier format must not contain, and the fields of requests that set them. A
 // field stands for all fields of the message in it.
-func all() Fields { return slices.Concat(ofFormat6(), ofFormat5(), ofFormat4(), ofEarlierFormats()) }
+func all() Fields {
+	return slices.Concat(ofFormat7(), ofFormat6(), ofFormat5(), ofFormat4(), ofEarlierFormats())
+}
+
+func ofFormat7() Fields {
+	return Fields{
+		field[api.Resource](7, "Owner", "resources with an owner"),
+		field[api.Resource](7, "Finalizers", "resources with finalizers"),
+		field[api.Resource](7, "DeletedAt", "resources that are being deleted"),
+	}
+}
 
 func ofFormat6() Fields {
 	return Fields{
@@ -77,9 +87,6 @@ func ofFormat4() Fields {
 		field[api.TaskStatus](4, "Reason", "the reasons of tasks"),
 		field[api.ClusterSpec](4, "ResourceQuota", "resource quotas"),
 		field[api.Resource](4, "SessionID", "resources that belong to a session"),
-		field[api.Resource](7, "Owner", "resources with an owner"),
-		field[api.Resource](7, "Finalizers", "resources with finalizers"),
-		field[api.Resource](7, "DeletedAt", "resources that are being deleted"),
 		field[api.ClientCertificate](4, "Scope", scopes),
 		field[holdfast.IssueScopedCertificateRequest](4, "Scope", scopes),
 		field[api.UpdateNodeRequest](4, "ManagerEngineAddr", "changes of the address of a manager engine"),
