@@ -1,13 +1,10 @@
 package store
 
 import (
-	"bytes"
 	"context"
-	"slices"
 	"sync"
 
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/pipeline"
 )
@@ -73,21 +70,6 @@ func (s *MemoryStore) wait(ctx context.Context, first, second <-chan struct{}) {
 
 func resultOf(p *pipeline.Pending) Result {
 	return Result{Revision: p.Entry.Revision, IDs: p.Entry.IDs()}
-}
-
-// replay returns the outcome of the first run of a request.
-func (s *MemoryStore) replay(ctx context.Context, r retry) (Result, error) {
-	known := r.first
-	if !bytes.Equal(known.Digest, r.digest) {
-		return Result{}, wire.ReusedID(known.Revision)
-	}
-	if r.waiting != nil {
-		if _, err := s.awaitCommit(ctx, r.waiting); err != nil {
-			return Result{}, err
-		}
-	}
-	// The record belongs to the request table: return a copy.
-	return Result{Revision: known.Revision, IDs: slices.Clone(known.IDs), Replayed: true}, nil
 }
 
 // confirm makes sure that an fn that failed or changed nothing has read valid state: what it read is committed, and this

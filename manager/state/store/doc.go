@@ -16,13 +16,14 @@
 // are not committed yet. Writers run one after another against HEAD, under the write lock. Update runs a transaction and
 // queues it for raft. The lock is not held while raft replicates the transaction.
 //
-// When transactions are committed, Apply makes the next ROOT from their changes, in the same way on every member. HEAD then
-// forgets the objects that ROOT has.
+// When transactions are committed, Apply makes the next ROOT from their changes, in the same way on every member. At the next
+// write, HEAD forgets the objects that ROOT has.
 //
 // # A write
 //
 //  1. Update takes the write lock. If it recognizes the request as a retry, it returns the first outcome.
-//  2. It runs the caller's function with a Tx on HEAD. The Tx collects a changelist, with one change for each object.
+//  2. It runs the caller's function with a Tx on HEAD. The Tx collects a changelist, with one change for each object. If the
+//     function fails or changes nothing, Update confirms that it has read the newest state, and otherwise runs it again.
 //  3. It admits the changelist: the rules in Options and the quotas may refuse it.
 //  4. It turns the changelist into StoreActions, puts these into the queue, and releases the lock. Raft fetches them with Next.
 //  5. When raft has committed them, every member calls Apply. That hands the changes to each part, replaces ROOT, and publishes events.
@@ -49,21 +50,43 @@
 //
 // # Files
 //
-// This package joins the parts, and has all exported names.
+// This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The limits and their defaults,
+// and the decisions about a request, are here.
 //
-//   - store.go: MemoryStore, its Options, ROOT and the status
+//   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and the status for metrics
 //   - tables.go: ObjectStoreConfig, and the table of each kind
-//   - table.go, by.go, find.go: reading a table; selectors; searching an index
-//   - view.go, history.go: what a ReadTx sees; views of past revisions
-//   - tx.go, write.go: Tx, its changelist and its limits; creating, updating and deleting an object
-//   - update.go, await.go: the steps of Update under the lock; waiting for its outcome
-//   - action.go, apply.go: StoreAction; Apply
+//   - table.go: getting, finding and counting the objects of a table
+//   - by.go: selectors, such as ByName
+//   - find.go: how a selector is searched, in which index and in which order
+//   - view.go: ReadTx, and how a transaction sees the objects that are not committed yet
+//   - history.go: views of past revisions
+//   - tx.go: Tx, its changelist, the meta of objects, and the limits for an object's size and for the number of changes
+//   - write.go: creating, updating and deleting an object, with the checks of versions and of unique names
+//   - update.go: the steps of Update, the limit for a transaction's size, and every result that Update returns
+//   - retry.go: recognizing a retry, and refusing a request ID that is reused or too old
+//   - await.go: waiting for a commit, confirming a transaction that has only read, and Queued
+//   - split.go: Splitter, which callers use to divide many writes into transactions
+//   - action.go: StoreAction
+//   - apply.go: Apply, which refuses a transaction that was made on another state
 //   - leader.go: what raft tells the leader, and when HEAD is reset
-//   - events.go, wake.go: events on the watch queue; waking the readers of the log
-//   - log.go, versions.go, compact.go: reading the change log; reading earlier specs; compaction
-//   - resources.go, schema.go: names, owners, quotas and times to live of resources; their schemas
-//   - snapshot.go, load.go, seed.go: saving a snapshot; loading one; the first state of a new or restored cluster
-//   - format.go, clock.go: cluster formats; the time of a transaction
+//   - events.go: replacing ROOT, ViewAndWatch, and the events on the watch queue
+//   - wake.go: waking the readers that follow the change log, as the watches of clients do
+//   - log.go: reading the change log; the errors for compacted and future revisions come from changelog.Log.Check
+//   - compact.go: requesting a compaction; changelog.Retention computes how far
+//   - versions.go: reading earlier specs, and the limits and defaults for how many are kept
+//   - resources.go: reading resources by name and by owner, checking their quotas, and recording their times left
+//   - schema.go: checking resources against their JSON Schema
+//   - snapshot.go: saving a snapshot
+//   - restore.go: Restore, which loads a snapshot, checks it and replaces the state
+//   - seed.go: the first state of a new cluster, or of one that is restored from a backup
+//   - format.go: cluster formats
+//   - clock.go: the time of a transaction, and times that are wrong
+//
+// # Elsewhere
+//
+// The kinds of objects and their indexes are declared in internal/model/kinds, with one file for each kind. The store expires nothing
+// itself: manager/internal/expiry removes the resources whose time to live has ended. The rules for a valid object are in manager/rules.
+// manager/watchapi serves the watches of clients, and manager/state/raft writes the log and the snapshots to disk.
 //
 // # Concurrency
 //

@@ -1,9 +1,7 @@
 package store
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -179,53 +177,5 @@ func (m *image) saveTimesLeft(emit func(marshaler) error) error {
 			return err
 		}
 	}
-	return nil
-}
-
-// Holds reports whether a snapshot of a later index was made from the current state, as far as the snapshot's log goes
-// back.
-func (s *MemoryStore) Holds(r state.SectionReader) (bool, error) {
-	own := s.root.Load()
-	for {
-		section, data, err := r.Next()
-		switch {
-		case errors.Is(err, io.EOF):
-			return true, nil
-		case err != nil:
-			return false, err
-		case section == state.SectionHeader:
-			var h holdfast.SnapshotHeader
-			if err := h.Unmarshal(data); err != nil {
-				return false, err
-			}
-			if h.Floor >= own.Revision {
-				return true, nil
-			}
-			if h.Revision <= own.Revision {
-				return h.Revision == own.Revision && string(h.Hash) == string(own.hash), nil
-			}
-		case section == state.SectionLog:
-			var l holdfast.LogRecord
-			if err := l.Unmarshal(data); err != nil {
-				return false, err
-			}
-			if l.Transaction != nil && l.Transaction.Revision == own.Revision {
-				return string(l.Hash) == string(own.hash), nil
-			}
-		}
-	}
-}
-
-// Restore replaces the whole state with a snapshot. It reads the snapshot into a new database, checks it, and then
-// publishes it. If it fails, nothing has changed.
-func (s *MemoryStore) Restore(r state.SectionReader) error {
-	next, err := s.load(r)
-	if err != nil {
-		return fmt.Errorf("restore snapshot: %w", err)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.head = nil
-	s.queue.Restore(&next.log, next.term, func() { s.reset(next) })
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/manager/state/store/internal/pipeline"
@@ -73,13 +72,6 @@ const (
 	onlyRead                   // the function has failed or changed nothing
 	proposed                   // the transaction is in the queue
 )
-
-// retry is a request that has been carried out before.
-type retry struct {
-	first   *holdfast.RequestRecord
-	waiting *pipeline.Pending // the first one's transaction, if that is not committed yet
-	digest  []byte            // of the retry
-}
 
 // reading is what a function has read, and what it has made of that. It is valid only after confirm.
 type reading struct {
@@ -162,28 +154,6 @@ func (s *MemoryStore) unlock() {
 	s.mu.Unlock()
 }
 
-// recognize reports whether a request must be carried out. If not, it completes the run.
-func (s *MemoryStore) recognize(req state.Request, r *run) (isNew bool, _ error) {
-	if req.ID == "" {
-		return true, nil
-	}
-	seen, err := wire.ParseRequestID(req.ID)
-	if err != nil {
-		return false, err
-	}
-
-	if waiting, first := s.known(req, seen); first != nil {
-		r.outcome, r.retry = retried, retry{first: first, waiting: waiting, digest: req.Digest}
-		return false, nil
-	}
-
-	// This must follow the lookup. Apply can drop the record at any time, and by an earlier floor, a forgotten request would look new and
-	// run twice.
-	newer, err := s.checkRequest(req.ID, seen, s.head.Revision)
-	r.reading.err = newer // wrong if this member no longer leads: confirm checks that
-	return newer == nil && err == nil, err
-}
-
 // begin returns a transaction on HEAD, which is ahead of a root.
 func (s *MemoryStore) begin(root *root, req state.Request, slow *checks) *Tx {
 	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
@@ -245,31 +215,6 @@ func (s *MemoryStore) measured() (now time.Time) {
 // errLost is the error of a transaction that could not be proposed.
 var errLost = errors.New("leadership was lost before the write was proposed")
 
-// known returns the record of a request that is committed or waiting, and its transaction if it is waiting. The queue
-// must be checked first: a transaction is in the root's table before it leaves the queue.
-func (s *MemoryStore) known(req state.Request, seen uint64) (*pipeline.Pending, *holdfast.RequestRecord) {
-	if p := s.queue.ByRequest(req.ID); p != nil {
-		return p, p.Entry.RequestRecord()
-	}
-	return nil, s.root.Load().requests.Find(req.ID, seen)
-}
-
-// checkRequest checks the revision in a request ID that is not known. It fails if the ID is so old that it may have been
-// forgotten, since the request may have been carried out.
-//
-// newer is set if the ID claims a revision that does not exist yet, because such an ID would never be forgotten. That
-// error is not final: a member that no longer leads may not know the newest revisions.
-func (s *MemoryStore) checkRequest(id string, seen, head uint64) (newer, err error) {
-	if seen > head {
-		return errkind.Field(wire.RequestID, "refers to revision %d, but the latest revision is %d", seen, head).
-			WithHint("begin the ID with a revision that the cluster has returned"), nil
-	}
-	if r := s.root.Load(); seen < r.requests.Floor() && !wire.IsUndated(id) {
-		return nil, wire.ForgottenID(seen, r.requests.Floor(), r.Revision)
-	}
-	return nil, nil
-}
-
 // propose encodes actions as a transaction, queues that for raft, and moves HEAD past it. The caller holds the write lock.
 func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAction) (*pipeline.Pending, error) {
 	h := s.head
@@ -300,41 +245,4 @@ func (s *MemoryStore) propose(tx *Tx, changes []state.Change, actions []StoreAct
 	}
 	h.Advance(changelog.Position{Revision: t.Revision, TxnID: t.ID, At: e.Time()}, changes, tx.keys())
 	return p, nil
-}
-
-// Splitter writes many items in order, in as few transactions as they fit in.
-type Splitter[T any] struct {
-	// Write writes a part in one transaction. If that fails with errkind.Limit, smaller parts are tried.
-	Write func(part []T) error
-	// Most is the weight of a part at the first try.
-	Most int
-	// Weight returns the weight of an item. Without it, each weighs 1.
-	Weight func(T) int
-	// TooLarge is called for an item that does not fit alone. The others go on if it returns nil. Without it, All fails.
-	TooLarge func(T, error) error
-}
-
-// All writes all items, and stops at the first error.
-func (w Splitter[T]) All(items []T) error {
-	for most := w.Most; len(items) > 0; {
-		n, weight := 0, 0
-		for ; n < len(items) && weight < most; n++ {
-			weight++
-			if w.Weight != nil {
-				weight += max(0, w.Weight(items[n])-1)
-			}
-		}
-		err := w.Write(items[:n])
-		if tooLarge := errkind.Is(err, errkind.Limit); tooLarge && n > 1 {
-			most = min(most, weight) / 2
-			continue
-		} else if tooLarge && w.TooLarge != nil {
-			err, most = w.TooLarge(items[0], err), w.Most
-		}
-		if err != nil {
-			return err
-		}
-		items = items[n:]
-	}
-	return nil
 }

@@ -19,6 +19,54 @@ import (
 	"holdfast/manager/state/store/internal/versions"
 )
 
+// Restore replaces the whole state with a snapshot. It reads the snapshot into a new database, checks it, and then
+// publishes it. If it fails, nothing has changed.
+func (s *MemoryStore) Restore(r state.SectionReader) error {
+	next, err := s.load(r)
+	if err != nil {
+		return fmt.Errorf("restore snapshot: %w", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.head = nil
+	s.queue.Restore(&next.log, next.term, func() { s.reset(next) })
+	return nil
+}
+
+// Holds reports whether a snapshot of a later index was made from the current state, as far as the snapshot's log goes
+// back.
+func (s *MemoryStore) Holds(r state.SectionReader) (bool, error) {
+	own := s.root.Load()
+	for {
+		section, data, err := r.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return true, nil
+		case err != nil:
+			return false, err
+		case section == state.SectionHeader:
+			var h holdfast.SnapshotHeader
+			if err := h.Unmarshal(data); err != nil {
+				return false, err
+			}
+			if h.Floor >= own.Revision {
+				return true, nil
+			}
+			if h.Revision <= own.Revision {
+				return h.Revision == own.Revision && string(h.Hash) == string(own.hash), nil
+			}
+		case section == state.SectionLog:
+			var l holdfast.LogRecord
+			if err := l.Unmarshal(data); err != nil {
+				return false, err
+			}
+			if l.Transaction != nil && l.Transaction.Revision == own.Revision {
+				return string(l.Hash) == string(own.hash), nil
+			}
+		}
+	}
+}
+
 // load reads a snapshot into a new root. It decodes no object.
 func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	db, err := newDB()
