@@ -21,13 +21,14 @@
 //
 // # A write
 //
-//  1. Update takes the write lock. If it recognizes the request as a retry, it returns the first outcome.
+//  1. Update waits for room in the queue, and takes the write lock. If it recognizes the request as a retry, it returns the first outcome.
 //  2. It runs the caller's function with a Tx on HEAD. The Tx collects a changelist, with one change for each object. If the
 //     function fails or changes nothing, Update confirms that it has read the newest state, and otherwise runs it again.
+//     It also runs again after checks that are too slow for the lock, such as those of schemas.
 //  3. It admits the changelist: the rules in Options and the quotas may refuse it.
 //  4. It turns the changelist into StoreActions, puts these into the queue, and releases the lock. Raft fetches them with Next.
 //  5. When raft has committed them, every member calls Apply. That hands the changes to each part, replaces ROOT, and publishes events.
-//  6. Update, which has waited for that, returns.
+//  6. Update, which has waited for that, returns. With WithQueued, Settle does the waiting.
 //
 // The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. A StoreAction has
 // both, so Apply and Restore decode no object. Each reader decodes the objects that it needs.
@@ -57,12 +58,12 @@
 //   - tables.go: ObjectStoreConfig, and the table of each kind
 //   - table.go: getting, finding and counting the objects of a table
 //   - by.go: selectors, such as ByName
-//   - find.go: how a selector is searched, in which index and in which order
+//   - find.go: which index a selector uses, and how that is searched
 //   - view.go: ReadTx, and how a transaction sees the objects that are not committed yet
 //   - history.go: views of past revisions
-//   - tx.go: Tx, its changelist, the meta of objects, and the limits for an object's size and for the number of changes
+//   - tx.go: Tx, its changelist, the meta of objects, and the limits of a transaction
 //   - write.go: creating, updating and deleting an object, with the checks of versions and of unique names
-//   - update.go: the steps of Update, the limit for a transaction's size, and every result that Update returns
+//   - update.go: the steps of Update under the write lock, and the check of a transaction's size
 //   - retry.go: recognizing a retry, and refusing a request ID that is reused or too old
 //   - await.go: waiting for a commit, confirming a transaction that has only read, and Queued
 //   - split.go: Splitter, which callers use to divide many writes into transactions
@@ -84,9 +85,10 @@
 //
 // # Elsewhere
 //
-// The kinds of objects and their indexes are declared in internal/model/kinds, with one file for each kind. The store expires nothing
-// itself: manager/internal/expiry removes the resources whose time to live has ended. The rules for a valid object are in manager/rules.
-// manager/watchapi serves the watches of clients, and manager/state/raft writes the log and the snapshots to disk.
+// The kinds of objects and their indexes are declared in internal/model/kinds, with one file for each kind. A new index needs a new
+// cluster format. The store expires nothing itself: manager/internal/expiry removes the resources whose time to live has ended. The rules
+// for a valid object are in manager/rules. manager/query sorts lists and divides them into pages, manager/watchapi serves the watches of
+// clients, and manager/metrics exports the counters. manager/state/raft writes the log and the snapshots to disk.
 //
 // # Concurrency
 //
