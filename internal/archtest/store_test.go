@@ -48,9 +48,10 @@ func TestStoreCommentIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	own, _, _ := strings.Cut(string(comment), "# Elsewhere")
 	matches := func(pattern string) (all []string) {
-		for _, match := range regexp.MustCompile(pattern).FindAllSubmatch(comment, -1) {
-			all = append(all, string(match[1]))
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(own, -1) {
+			all = append(all, match[1])
 		}
 		return all
 	}
@@ -69,7 +70,7 @@ func TestStoreCommentIsComplete(t *testing.T) {
 			files = append(files, name)
 		}
 	}
-	if listed := slices.Sorted(slices.Values(matches(`(\w+\.go)\b`))); !slices.Equal(listed, files) {
+	if listed := slices.Sorted(slices.Values(matches(`(?m)^//   - (\w+\.go):`))); !slices.Equal(listed, files) {
 		t.Errorf("the comment lists the files %q, want %q", listed, files)
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager"
 	"holdfast/manager/state/raft"
 )
@@ -131,8 +131,8 @@ func (r Manager) Certificate(t testing.TB) []byte {
 // Dial returns a connection that is closed when the test ends.
 func Dial(t testing.TB, target string, creds credentials.TransportCredentials) *grpc.ClientConn {
 	t.Helper()
-	conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(creds),
-		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
+	const grpcDefault = 4 << 20 // the largest reply that other clients accept
+	conn, err := connection.New(target, creds, time.Second, grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(grpcDefault)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,9 +25,10 @@
 //  2. It runs the caller's function with a Tx on HEAD. The Tx collects a changelist, with one change for each object. If the
 //     function fails or changes nothing, Update confirms that it has read the newest state, and otherwise runs it again.
 //     It also runs again after checks that are too slow for the lock, such as those of schemas.
-//  3. It admits the changelist: the rules in Options and the quotas may refuse it.
+//  3. It admits the changelist: the request's own check, the rules in Options and the quotas may refuse it.
 //  4. It turns the changelist into StoreActions, puts these into the queue, and releases the lock. Raft fetches them with Next.
 //  5. When raft has committed them, every member calls Apply. That hands the changes to each part, replaces ROOT, and publishes events.
+//     Components of the manager get these from the watch queue. The watches of clients are only woken, and read the change log.
 //  6. Update, which has waited for that, returns. With WithQueued, Settle does the waiting.
 //
 // The leader encodes an object once, and finds out which keys a change adds to the indexes and removes from them. A StoreAction has
@@ -42,7 +43,7 @@
 //   - indexes: from a value to the IDs of the objects that have it
 //   - changelog: what each revision has changed, packed when it is old, and how much of that to keep
 //   - versions: earlier specs
-//   - requests: the outcomes of recent writes, for retries
+//   - requests: the table of the outcomes of recent writes; retry.go decides with it
 //   - usage: the size of resources, and the arithmetic of quotas
 //   - timeleft: the remaining times to live
 //   - tallies: counts of objects by class
@@ -54,7 +55,7 @@
 // This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The limits and their defaults,
 // and the decisions about a request, are here.
 //
-//   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and the status for metrics
+//   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and Status, which has the counters
 //   - tables.go: ObjectStoreConfig, and the table of each kind
 //   - table.go: getting, finding and counting the objects of a table
 //   - by.go: selectors, such as ByName
@@ -64,7 +65,7 @@
 //   - tx.go: Tx, its changelist, the meta of objects, and the limits of a transaction
 //   - write.go: creating, updating and deleting an object, with the checks of versions and of unique names
 //   - update.go: the steps of Update under the write lock, and the check of a transaction's size
-//   - retry.go: recognizing a retry, and refusing a request ID that is reused or too old
+//   - retry.go: whether a retry runs again, also after its record is gone, and refusing a request ID that is reused or too old
 //   - await.go: waiting for a commit, confirming a transaction that has only read, and Queued
 //   - split.go: Splitter, which callers use to divide many writes into transactions
 //   - action.go: StoreAction
@@ -73,22 +74,27 @@
 //   - events.go: replacing ROOT, ViewAndWatch, and the events on the watch queue
 //   - wake.go: waking the readers that follow the change log, as the watches of clients do
 //   - log.go: reading the change log; the errors for compacted and future revisions come from changelog.Log.Check
-//   - compact.go: requesting a compaction; changelog.Retention computes how far
+//   - compact.go: requesting a compaction; changelog.Retention computes how far, and changelog.Log.Trim removes the revisions
 //   - versions.go: reading earlier specs, and the limits and defaults for how many are kept
 //   - resources.go: reading resources by name and by owner, checking their quotas, and recording their times left
 //   - schema.go: checking resources against their JSON Schema
 //   - snapshot.go: saving a snapshot
-//   - restore.go: Restore, which loads a snapshot, checks it and replaces the state
+//   - restore.go: Restore, which loads a snapshot and replaces the state; records.Filler checks the IDs, and this file all else
 //   - seed.go: the first state of a new cluster, or of one that is restored from a backup
 //   - format.go: cluster formats
 //   - clock.go: the time of a transaction, and times that are wrong
 //
 // # Elsewhere
 //
-// The kinds of objects and their indexes are declared in internal/model/kinds, with one file for each kind. A new index needs a new
-// cluster format. The store expires nothing itself: manager/internal/expiry removes the resources whose time to live has ended. The rules
-// for a valid object are in manager/rules. manager/query sorts lists and divides them into pages, manager/watchapi serves the watches of
-// clients, and manager/metrics exports the counters. manager/state/raft writes the log and the snapshots to disk.
+// These decisions are made outside of the store:
+//
+//   - internal/model/kinds declares the kinds and their indexes, with a file for each kind. A new index needs a new cluster format.
+//   - manager/rules decides whether an object is valid.
+//   - manager/query sorts lists and divides them into pages, in list.go.
+//   - manager/internal/expiry removes the resources whose time to live has ended. deadlines.go has their order.
+//   - manager/watchapi serves the watches of clients. stream.go resumes them, and catches up with the change log.
+//   - manager/metrics exports Status, and counts what the callbacks in Options report.
+//   - manager/state/raft writes the log and the snapshots to disk.
 //
 // # Concurrency
 //
