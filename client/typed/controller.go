@@ -42,6 +42,7 @@ func (c *Cache[T]) controller(h Handler[T], finalizers finalizerStore[T]) *Contr
 
 // Run runs controllers until ctx ends, or until one of their caches stops. It then ends the contexts of all calls, waits for the calls to
 // return, and returns the first cause. It never returns nil. An invalid handler fails with errkind.Invalid, before any call.
+// A call that panics fails only its item, but one that calls runtime.Goexit ends Run.
 //
 // Call Run inside Lead, so that only one process runs the controllers, and their writes are fenced. A controller can run again after Run
 // has returned, as in the next leadership, if its caches are still running. It then visits all items again.

@@ -247,6 +247,24 @@ func TestOnlyAGenerationCutsABackoff(t *testing.T) {
 	})
 }
 
+func TestAFailureWinsOverAgain(t *testing.T) {
+	for want, result := range map[string]error{
+		"a@0s a@50ms a@150ms": errors.Join(Again(time.Hour), errors.New("failure")),
+		"a@0s a@120ms":        errors.Join(Again(time.Hour), fmt.Errorf("later: %w", Again(120*time.Millisecond))),
+	} {
+		t.Run(want, func(t *testing.T) {
+			onBench(t, func(t *testing.T, b *bench) {
+				b.write("a")
+				b.run(b.cache(t.Context(), 0), Handler[string]{Reconcile: func(_ context.Context, item Item[string]) error {
+					b.note(item.Name)
+					return result
+				}})
+				same(t, b.after(200*time.Millisecond), want)
+			})
+		})
+	}
+}
+
 func TestNewItemsAlternateWithTheInitialPass(t *testing.T) {
 	onBench(t, func(t *testing.T, b *bench) {
 		for i := range 2000 {

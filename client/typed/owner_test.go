@@ -196,3 +196,17 @@ func TestOwnersNeedTheirFormat(t *testing.T) {
 		wantError(t, f.Put(f.ctx, item{Name: "house", Finalizers: []string{"cloud"}}), errkind.Refused, refusal)
 	})
 }
+
+func TestPutRepairsAnItemThatIsBeingDeleted(t *testing.T) {
+	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+		loose, err := typed.Open[string](f.ctx, f.c, "widget")
+		check(t, err)
+		check(t, loose.Create(f.ctx, typed.Item[string]{Name: "door", Value: "not a widget", Finalizers: []string{"cloud"}}))
+		check(t, f.Delete(f.ctx, "door"))
+
+		check(t, f.Put(f.ctx, item{Name: "door"}))
+		door := f.get("door")
+		want(t, fmt.Sprint(door.Finalizers, door.DeletedAt.IsZero()), "[cloud] false")
+		wantError(t, f.Put(f.ctx, item{Name: "door"}), errkind.Refused, "is being deleted")
+	})
+}

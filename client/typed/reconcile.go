@@ -8,12 +8,34 @@ import (
 )
 
 // Again returns a result for the functions of a Handler, or that of Reconcile. It says that the call has not failed, but must be repeated
-// after a delay. A change or a source can cause an earlier call, whose result then replaces the delay.
+// after a delay. A change or a source can cause an earlier call, whose result then replaces the delay. If it is joined with an
+// error, the call has failed.
 func Again(delay time.Duration) error { return againError(delay) }
 
 type againError time.Duration
 
 func (e againError) Error() string { return "reconcile again in " + time.Duration(e).String() }
+
+// onlyAgain reports whether a result consists of nothing but Again, however it is wrapped or joined, and returns the shortest delay.
+func onlyAgain(result error) (delay time.Duration, ok bool) {
+	switch result := result.(type) { //nolint:errorlint // errors.As would overlook a failure beside Again
+	case againError:
+		return time.Duration(result), true
+	case interface{ Unwrap() error }:
+		return onlyAgain(result.Unwrap())
+	case interface{ Unwrap() []error }:
+		for i, one := range result.Unwrap() {
+			d, isAgain := onlyAgain(one)
+			if !isAgain {
+				return 0, false
+			}
+			if i == 0 || d < delay {
+				delay, ok = d, true
+			}
+		}
+	}
+	return delay, ok
+}
 
 // ReconcileOptions configure ReconcileWith.
 type ReconcileOptions struct {

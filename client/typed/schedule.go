@@ -3,7 +3,6 @@ package typed
 import (
 	"container/heap"
 	fifo "container/list"
-	"errors"
 	"strings"
 	"time"
 )
@@ -168,8 +167,7 @@ func (s *schedule) finish(name string, result error, now time.Time) (delay time.
 	delete(s.calls, one)
 	s.alarms.cancel(one)
 
-	again, isAgain := errors.AsType[againError](result)
-	delay = time.Duration(again)
+	delay, isAgain := onlyAgain(result)
 	failed = result != nil && !isAgain
 	s.countFailure(one, failed)
 	if failed {

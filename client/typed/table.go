@@ -109,7 +109,8 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
 // fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
 //
-// Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted.
+// Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted,
+// unless that needs the repair.
 func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 	r, err := t.encode(item)
 	if err != nil {
@@ -119,7 +120,13 @@ func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 		if stored == nil {
 			return r, nil
 		}
-		if kinds.IsDeleting(stored) {
+		if !kinds.IsDeleting(stored) {
+			return t.replace(stored, r), nil
+		}
+
+		// Success would promise that the item stays. But its cleanup cannot run before a repair, which Update cannot make.
+		_, undecodable := t.decode(stored)
+		if undecodable == nil {
 			return nil, errkind.New(errkind.Refused, "is being deleted, so it cannot be replaced").On(t.kind, item.Name).
 				WithHint("wait until it is gone, or change it with Update")
 		}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/selector"
 )
@@ -22,9 +21,17 @@ func (k *Kind) ParseSelector(text string) (selector.Selector, error) {
 	if e, ok := errors.AsType[*errkind.Error](err); ok {
 		e.Hint = fmt.Sprintf("the fields of %ss are %s; a key without a dot is a label", k.Noun, k.fieldNames())
 	}
-	s = s.Lower(selector.FieldName)              // names ignore case
-	if k.Number == holdfast.Kind_KIND_RESOURCE { // a kind is the name of an extension
-		s = s.Lower("." + FieldResourceKind)
+
+	// These fields have names, which ignore case. A kind is the name of an extension.
+	for _, field := range []string{FieldName, FieldResourceKind, FieldOwner, "depends-on"} {
+		s = s.Lower("." + field)
+	}
+
+	// The field is absent in place of false. With any other value, != would select the resources that the user means to leave out.
+	isNotTrue := func(value string) bool { return value != "true" }
+	if err == nil && slices.ContainsFunc(s.Values("."+FieldDeleting), isNotTrue) {
+		err = errkind.New(errkind.Invalid, "the field .deleting can only have the value true").
+			WithHint("to select the other resources, use .deleting!=true")
 	}
 	return s, err
 }

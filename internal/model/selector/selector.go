@@ -121,6 +121,16 @@ func (s Selector) Lower(key string) Selector {
 	return normal(requirements)
 }
 
+// Values returns all values that s compares a key with, whatever the operator.
+func (s Selector) Values(key string) (all []string) {
+	for _, r := range s.requirements {
+		if r.key == key {
+			all = append(all, r.values...)
+		}
+	}
+	return all
+}
+
 // Matches reports whether s matches an object. fields returns the values of a field, which is
 // given with its dot. It may be nil if s uses no fields.
 func (s Selector) Matches(labels map[string]string, fields func(key string) []string) bool {

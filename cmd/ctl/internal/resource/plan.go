@@ -114,7 +114,8 @@ func checkApplicable(stored *api.Resource, w declared, ifUnchanged bool) error {
 	switch {
 	case kinds.IsDeleting(stored): // success would promise that the resource stays
 		return errkind.New(errkind.Refused, "is being deleted%s", command.AndWaitsFor(stored)).On(w.Position+":", w.FullName()).
-			WithHint("apply it again after: ctl resource wait --for delete %s", display.ShellWord(w.FullName()))
+			WithHint("to change it meanwhile, use ctl resource patch; to apply it, first run: ctl resource wait --for delete %s",
+				display.ShellWord(w.FullName()))
 	case !ifUnchanged:
 		return nil
 	case stored == nil:

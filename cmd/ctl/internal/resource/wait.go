@@ -3,6 +3,7 @@ package resource
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -51,6 +52,12 @@ connected manager fails, it continues on another manager without missing a chang
 func runWait(ctx context.Context, env *command.Env, c *client.Client, arg string, g goal) error {
 	r, err := resolve(ctx, c, arg)
 	if g.isDeletion() && errkind.Is(err, errkind.NotFound) {
+		// A mistyped kind must not let a script go on while the resource is still there.
+		if kind, _, hasKind := strings.Cut(arg, "/"); hasKind {
+			if err := command.CheckResourceKind(ctx, c, kind); err != nil {
+				return err
+			}
+		}
 		env.Donef("Resource %s does not exist.", arg)
 		return nil
 	}
