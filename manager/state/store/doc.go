@@ -37,7 +37,7 @@
 // # Parts
 //
 // The state consists of parts, each in a package below internal. A part imports only those above it in this list, and its comment has
-// its invariant.
+// its invariant. The packages keyset and lazymap are only containers.
 //
 //   - records: encoded objects in go-memdb, and their fields
 //   - indexes: from a value to the IDs of the objects that have it
@@ -52,10 +52,10 @@
 //
 // # Files
 //
-// This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The limits and their defaults,
-// and the decisions about a request, are here.
+// This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The decisions about a request are
+// here, and so are the limits and their defaults, except for those of quotas.
 //
-//   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and Status, which has the counters
+//   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and Status
 //   - tables.go: ObjectStoreConfig, and the table of each kind
 //   - table.go: getting, finding and counting the objects of a table
 //   - by.go: selectors, such as ByName
@@ -89,11 +89,11 @@
 // These decisions are made outside of the store:
 //
 //   - internal/model/kinds declares the kinds and their indexes, with a file for each kind. A new index needs a new cluster format.
-//   - manager/rules decides whether an object is valid.
+//   - manager/rules decides whether an object is valid. The rules for names and labels are in manager/internal/rules/validate.
 //   - manager/query sorts lists and divides them into pages, in list.go.
 //   - manager/internal/expiry removes the resources whose time to live has ended. deadlines.go has their order.
-//   - manager/watchapi serves the watches of clients. stream.go resumes them, and catches up with the change log.
-//   - manager/metrics exports Status, and counts what the callbacks in Options report.
+//   - manager/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows the change log.
+//   - manager/metrics exports Status, and counts what the callbacks in Options report. update.go and await.go call these.
 //   - manager/state/raft writes the log and the snapshots to disk.
 //
 // # Concurrency
