@@ -47,7 +47,8 @@ func TestControllerContinuesInTheNextLeadership(t *testing.T) {
 	check(t, f.Delete(f.ctx, "a"))
 	check(t, f.WaitGone(f.ctx, "a"))
 	want(t, len(terms), 2)
-	want(t, receive(f, terms) < receive(f, terms), true)
+	first, second := receive(f, terms), receive(f, terms)
+	want(t, first < second, true)
 
 	cancel()
 	wantError(t, receive(f, result), errkind.Canceled, "canceled")

@@ -92,8 +92,15 @@ func must[T any](v T, err error) T {
 
 // throughEachDoor runs a test once for each door. Its cluster has the kinds widget, leader and session.
 func throughEachDoor(t *testing.T, test func(*cluster)) {
+	throughDoors(t, map[string]opener{"Go": openGo, "gRPC": openGRPC, "HTTP": openHTTP}, test)
+}
+
+type opener = func(*cluster, ca.Bundle) door
+
+// throughDoors is like throughEachDoor, for some of the doors.
+func throughDoors(t *testing.T, doors map[string]opener, test func(*cluster)) {
 	t.Parallel()
-	for name, open := range map[string]func(*cluster, ca.Bundle) door{"Go": openGo, "gRPC": openGRPC, "HTTP": openHTTP} {
+	for name, open := range doors {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := &cluster{t: t, http: testcluster.ReservePort(t), open: open}

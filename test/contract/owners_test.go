@@ -147,10 +147,7 @@ func TestExpiringItemsAreLeaves(t *testing.T) {
 
 // Over gRPC there is no Put, and an update has all fields.
 func TestPutKeepsOwnerAndFinalizers(t *testing.T) {
-	throughEachDoor(t, func(c *cluster) {
-		if _, isGRPC := c.door.(grpcDoor); isGRPC {
-			c.t.Skip("gRPC has no Put")
-		}
+	throughDoors(t, map[string]opener{"Go": openGo, "HTTP": openHTTP}, func(c *cluster) {
 		c.add(widget("house"))
 		door := c.add(widget("door").under("house").withFinalizers("cloud"))
 

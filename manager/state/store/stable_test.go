@@ -47,7 +47,7 @@ func TestSameBytesForSameTransactions(t *testing.T) {
 				}
 			}
 			if step%100 == 99 {
-				fmt.Fprintf(digest, "%x %x", m.Store.Status().Hash, storetest.Save(t, m.Store.Image()).Records)
+				digest.Write(fmt.Appendf(nil, "%x %x", m.Store.Status().Hash, storetest.Save(t, m.Store.Image()).Records))
 			}
 		}
 		for _, entry := range m.Log() {

@@ -13,7 +13,7 @@ import (
 	"holdfast/manager/state"
 )
 
-// AfterAll, appended to a prefix, gives a key above all keys with that prefix. UTF-8 never contains this byte.
+// AfterAll is appended to a prefix to get a key above all keys with that prefix. UTF-8 never contains this byte.
 const AfterAll = "\xff"
 
 // ValuesIn returns an object's values in some indexes, as they are at the beginning of keys, in order. The object may be nil.

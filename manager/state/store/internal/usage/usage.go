@@ -85,7 +85,7 @@ func (u *Usage) CountEncoded(r records.Record, sign int) {
 	}
 
 	content, expires := 0, false
-	for f := range protofield.All(r.Data) { // the leader has encoded it, so it is well-formed
+	for f := range protofield.All(r.Data) { //nolint:errcheck // the leader has encoded it, so it is well-formed
 		switch f.Number {
 		case records.FieldResourceAnnotations, records.FieldResourcePayload, records.FieldResourceStatus, records.FieldResourceOwner:
 			content += len(f.Bytes)
