@@ -63,7 +63,7 @@
 //   - view.go: ReadTx, and how a transaction sees the objects that are not committed yet
 //   - history.go: views of past revisions
 //   - tx.go: Tx, its changelist, the meta of objects, and the limits of a transaction
-//   - write.go: creating, updating and deleting an object, with the checks of versions and of unique names
+//   - write.go: creating, updating and deleting an object, with the checks of Meta.Version and of unique names
 //   - update.go: the steps of Update under the write lock, and the check of a transaction's size
 //   - retry.go: whether a retry runs again, also after its record is gone, and refusing a request ID that is reused or too old
 //   - await.go: waiting for a commit, confirming a transaction that has only read, and Queued
@@ -90,6 +90,7 @@
 //
 //   - internal/model/kinds declares the kinds and their indexes, with a file for each kind. A new index needs a new cluster format.
 //   - manager/rules decides whether an object is valid. The rules for names and labels are in manager/internal/rules/validate.
+//   - internal/model/errcode has the texts of common errors, and internal/encoding/clusterformat has the newest format.
 //   - manager/query sorts lists and divides them into pages, in list.go.
 //   - manager/internal/expiry removes the resources whose time to live has ended. deadlines.go has their order.
 //   - manager/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows the change log.
