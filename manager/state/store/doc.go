@@ -52,8 +52,8 @@
 //
 // # Files
 //
-// This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The decisions about a request are
-// here, and so are the limits and their defaults, except for those of quotas.
+// This package joins the parts, and has all exported names. A part keeps its data and does the arithmetic. The decisions about a request
+// are here, and so are the limits and their defaults, except for those of quotas.
 //
 //   - store.go: MemoryStore, Options with the limits of the queue, the log and the requests, ROOT, and Status
 //   - tables.go: ObjectStoreConfig, and the table of each kind
