@@ -119,14 +119,21 @@ var storeMutants = []mutant{
 			Old:  "	a.batch.Forget(&untrimmed, next.log.Floor())\n",
 			New: `
 			a.batch.Forget(&untrimmed, next.log.Floor())
-			if a.kept > 0 && planted.Has("floor-undone") {
+			if a.kept > 0 {
 				next.log.SetFloor(a.store.root.Load().log.Floor())
 			}
 `,
 		}, {
 			File: "manager/state/store/internal/changelog/log.go",
 			Old:  "// Floor returns",
-			New:  "func (l *Log) SetFloor(floor uint64) { l.floor = floor }\n\n// Floor returns",
+			New: `
+			func (l *Log) SetFloor(floor uint64) {
+				if planted.Has("floor-undone") {
+					l.floor = floor
+				}
+			}
+
+			// Floor returns`,
 		}},
 	},
 	{
@@ -303,7 +310,7 @@ var storeMutants = []mutant{
 			Old:  "			l.Before = append(l.Before, ",
 			New: `
 			if c.New.Exists() && planted.Has("before-missing") {
-				c.Old = records.Record{}
+				c.Old = changelog.Change{}.Old
 			}
 			l.Before = append(l.Before, `,
 		}},
