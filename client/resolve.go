@@ -108,7 +108,7 @@ func ambiguous(found []*holdfast.Object, given string) *errkind.Error {
 	return errkind.New(errkind.Invalid, "is ambiguous: %s", list).WithHint("%s", hint)
 }
 
-// describeCandidate returns the ID of an object, with its name if that tells more than what the user has given.
+// describeCandidate returns the ID of an object, with its name if the user has not given that name.
 func describeCandidate(o *holdfast.Object, given string) string {
 	k := kinds.Of(kinds.All(), kindOf(o))
 	if k == nil {

@@ -122,7 +122,7 @@ func (l *loop) add(name string, why trigger) {
 	l.signal()
 }
 
-// call makes one pass over a name, and tells the schedule its result.
+// call makes one pass over a name, and reports the result to the schedule.
 func (l *loop) call(ctx context.Context, stop context.CancelCauseFunc, name string) {
 	var result error
 	hasReturned := false

@@ -112,7 +112,7 @@ func stateOf(m, leader *holdfast.Member) string {
 	return "follower"
 }
 
-// unreachableSince returns when the leader recorded that a manager is unreachable, or nil if the history does not tell.
+// unreachableSince returns when the leader recorded that a manager is unreachable, or nil if the history has no record.
 func unreachableSince(ctx context.Context, c *client.Client, m *holdfast.Member) *types.Timestamp {
 	isReachability := func(f holdfast.FieldDiff) bool { return f.Path == "managerStatus.reachability" }
 	r := &holdfast.HistoryRequest{Kind: holdfast.Kind_KIND_NODE, ID: m.NodeID, NewestFirst: true, Fields: true}

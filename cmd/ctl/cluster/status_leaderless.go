@@ -97,7 +97,7 @@ func printLeaderless(ctx context.Context, env *command.Env, c *client.Client, me
 
 	quorum := clusterstate.QuorumOf(members)
 	view := "This is the view of one manager."
-	if _, answering, _ := command.LocalMembers(ctx, c); answering != nil { // earlier releases do not tell
+	if _, answering, _ := command.LocalMembers(ctx, c); answering != nil { // earlier releases omit it
 		view = "This is " + answering.Hostname + "'s view."
 	}
 

@@ -91,7 +91,8 @@ func (t *AnyTable) search(v view, x *field, value string, prefix bool) iter.Seq[
 func (t *AnyTable) byID(txn *memdb.Txn, id string, prefix bool) iter.Seq[records.Record] {
 	return func(yield func(records.Record) bool) {
 		for r := range t.objects.From(txn, id) {
-			if !strings.HasPrefix(r.ID, id) || !prefix && r.ID != id || !yield(r) {
+			isMatch := r.ID == id || prefix && strings.HasPrefix(r.ID, id)
+			if !isMatch || !yield(r) {
 				return
 			}
 		}

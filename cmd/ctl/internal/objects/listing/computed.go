@@ -32,7 +32,7 @@ func newComputed(c *client.Client, compute computeFunc) *computed {
 }
 
 // refresh computes the cells of some objects, and returns the objects whose cells have changed. If that fails, the cells stay as they are
-// until the next refresh. The watch itself tells the user about a lost connection.
+// until the next refresh. The watch itself reports a lost connection.
 func (c *computed) refresh(ctx context.Context, objects ...kinds.Object) (changed []kinds.Object) {
 	if c == nil {
 		return nil

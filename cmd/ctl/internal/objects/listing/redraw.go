@@ -9,7 +9,7 @@ import (
 )
 
 // refreshPause returns how long to wait before a list is read again. A list has ages, and values that depend on many other objects, so
-// no watch can tell when it changes. A list that takes long is read less often.
+// no watch reports its changes. A list that takes long is read less often.
 func refreshPause(took time.Duration) time.Duration {
 	const idleFactor = 10
 	return max(time.Second, idleFactor*took)

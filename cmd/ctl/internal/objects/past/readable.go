@@ -15,7 +15,7 @@ import (
 )
 
 // The values of a diff are protobuf JSON, in which a size is a quoted number of bytes, and the mode of a file is decimal. This file shows
-// them as people write them. Only the path tells what a value means.
+// them as people write them. The meaning of a value depends on its path.
 
 // readable is withUnits, and also gives IDs and times the form that they have on a terminal.
 func (f field) readable(p cli.Printer) field {

@@ -35,7 +35,7 @@ func hintsParse(r result) error {
 			err = cmd.ParseFlags(rest)
 		}
 
-		// A hint with placeholders, or with only the command, tells the user what to fill in.
+		// A hint with placeholders, or with only the command, is for the user to complete.
 		isPattern := len(rest) == 0 || regexp.MustCompile(`\b[A-Z]+\b|\[|--help`).MatchString(found[1])
 		switch {
 		case isOnlyGroup(cmd):

@@ -32,7 +32,7 @@ func (s *stage) skipToFirstRevision(c *client.Client) {
 	}
 }
 
-// connect returns a client, and begins to collect the IDs of all objects. Their beginnings cannot be told from words.
+// connect returns a client, and begins to collect the IDs of all objects. A prefix of an ID can look like a word.
 func (s *stage) connect(endpoint string) *client.Client {
 	c, err := client.New(client.Options{Endpoints: []string{endpoint}, Dial: s.dial})
 	if err != nil {

@@ -93,7 +93,7 @@ func newStage(t *testing.T, f form) *stage {
 
 func (s *stage) begin(chapter string) { s.chapter = chapter }
 
-// say tells the reader what happens next.
+// say adds a remark about the next step to the chapter.
 func (s *stage) say(remark string) {
 	s.chapters[s.chapter] = append(s.chapters[s.chapter], entry{remark: remark})
 }

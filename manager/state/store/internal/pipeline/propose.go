@@ -51,7 +51,8 @@ func (q *Queue) Next(term uint64, limits, idleLimits func() *holdfast.VersionLim
 	size := 0
 	for _, p := range q.waiting[q.proposed:] {
 		add := fieldSize(len(p.raw))
-		if p.Entry.Term != term || size > 0 && size+add > q.maxEntry {
+		isFull := size > 0 && size+add > q.maxEntry
+		if p.Entry.Term != term || isFull {
 			break
 		}
 		size += add

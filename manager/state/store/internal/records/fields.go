@@ -93,7 +93,8 @@ func (t *Table) Essence(data []byte) []byte {
 		if err != nil { // impossible: the leader encoded it
 			panic(fmt.Sprintf("store: decode a %s: %v", t.Kind.Noun, err))
 		}
-		if f.Number <= fieldSpec || !hasSpec && f.Number != FieldResourceStatus {
+		isContent := !hasSpec && f.Number != FieldResourceStatus
+		if f.Number <= fieldSpec || isContent {
 			short = append(short, f.Raw...)
 		}
 	}
