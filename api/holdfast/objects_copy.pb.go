@@ -722,6 +722,23 @@ func (m *Rotate) CopyInto(c *Rotate) {
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
+func (m *Put) Copy() *Put {
+	if m == nil {
+		return nil
+	}
+	c := new(Put)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Put) CopyInto(c *Put) {
+	*c = *m
+	c.Resource = m.Resource.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
 func (m *Operation) Copy() *Operation {
 	if m == nil {
 		return nil
@@ -758,6 +775,10 @@ func (m *Operation) CopyInto(c *Operation) {
 	case *Operation_DryRun:
 		w := &Operation_DryRun{DryRun: v.DryRun}
 		w.DryRun = v.DryRun.Copy()
+		c.Op = w
+	case *Operation_Put:
+		w := &Operation_Put{Put: v.Put}
+		w.Put = v.Put.Copy()
 		c.Op = w
 	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)

@@ -22,6 +22,8 @@ func ofFormat7() Fields {
 		field[api.Resource](7, "Owner", "resources with an owner"),
 		field[api.Resource](7, "Finalizers", "resources with finalizers"),
 		field[api.Resource](7, "DeletedAt", "resources that are being deleted"),
+		field[api.Extension](7, "MaxVersions", "limits for the versions of a kind"),
+		field[api.SlotState](7, "ServedBefore", "the field slot_state.served_before"),
 	}
 }
 

@@ -82,6 +82,7 @@ func TestNewFieldsHaveARow(t *testing.T) {
 	// Clients set these by themselves, so a row would make them fail on an earlier format. A manager that ignores them does what it
 	// always did.
 	optional := []protoreflect.Name{"keep_replicas", "expect_ignores_recorded", "start_name", "end_name", "same_incarnation"}
+	optional = append(optional, "put") // a manager refuses an operation that it does not know
 	seen := map[protoreflect.FullName]bool{}
 	var check func(protoreflect.MessageDescriptor)
 	check = func(m protoreflect.MessageDescriptor) {

@@ -95,6 +95,12 @@ const FormatVerdicts = 6
 // FormatSecretVariables is the format from which a variable may have the value of a secret. An earlier manager would not put the value in.
 const FormatSecretVariables = 7
 
+// FormatMaxVersions is the format from which an extension can limit the versions of its resources.
+const FormatMaxVersions = 7
+
+// FormatServedBefore is the format in which a slot that an update has stopped records how many slots served before that update.
+const FormatServedBefore = 7
+
 // FormatOf returns the cluster's format in a view.
 func FormatOf(tx ReadTx) uint32 {
 	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object
