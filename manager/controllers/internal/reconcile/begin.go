@@ -74,8 +74,10 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 	}
 	// Despite its name, IdleSlots is how many slots serve as the rollout begins. The surveyor blames the rollout only if fewer do later.
 	status.Progress = &api.UpdateProgress{}
+	serving := countServing(slots)
 	for _, s := range slots {
-		if !s.frozen && (s.serving() != nil || b.wasStoppedByUpdate(s.current)) {
+		isAwaited := b.wasStoppedByUpdate(s.current) && !wasDisplaced(s.current, serving)
+		if !s.frozen && (s.serving() != nil || isAwaited) {
 			status.Progress.IdleSlots++
 		}
 	}

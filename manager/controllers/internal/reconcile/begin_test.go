@@ -13,6 +13,9 @@ func TestBeginning(t *testing.T) {
 	resumed := func(f *fixture) { f.Service.UpdateStatus.StartedAt, f.Service.UpdateStatus.Retrying = nil, true }
 	upgraded := func(f *fixture) { f.Service.UpdateStatus.Progress = nil }
 	interrupted := func(f *fixture) { f.Tasks[0].SlotState = &api.SlotState{Interrupted: true} }
+	servedBefore := func(n uint64) func(*fixture) {
+		return func(f *fixture) { f.Tasks[0].SlotState = &api.SlotState{Interrupted: true, ServedBefore: n} }
+	}
 	changedAgain := func(f *fixture) { f.Service.UpdateStatus, f.Service.RolledOut.Task.GetContainer().Image = nil, "first" }
 	format2 := func(f *fixture) { f.Format = store.FormatSlots }
 	runStage(t, []stageCase[string]{
@@ -27,6 +30,16 @@ func TestBeginning(t *testing.T) {
 		{"after an upgrade", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed, upgraded}}, `updating, 2 served, from "app:0"`},
 		{"from format 1", scene{"1@a failed, 2@a running old", nil, with{inUpdate, upgraded}}, `updating, 2 served, from "app:0"`},
 		{"it was overtaken", scene{"1@a running old", nil, with{inUpdate, changedAgain}}, `updating, 1 served, from "first"`},
+		{
+			"an interrupted slot is still missed",
+			scene{"1 unplaced old, 2@a running old", nil, with{inUpdate, changedAgain, servedBefore(2)}},
+			`updating, 2 served, from "first"`,
+		},
+		{
+			"another slot has just taken its room",
+			scene{"1 unplaced old, 2@a running old", nil, with{inUpdate, changedAgain, servedBefore(1)}},
+			`updating, 1 served, from "first"`,
+		},
 		{"it has completed", scene{"1@a running old", nil, with{rollingOut(api.UpdateStatus_COMPLETED)}}, "nothing"},
 	}, func(p *pass) string {
 		begun := p.beginning().decide(p.slots.occupied())

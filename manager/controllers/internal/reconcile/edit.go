@@ -63,7 +63,7 @@ func (e *editor) takeTurn(turn turn) {
 		served := t.runs()
 		e.replace(s, next, whyUpdated)
 		if served {
-			s.current.SlotState.Interrupted = e.format.storesInterruptions()
+			e.rollout.interrupt(s.current, e.format)
 		}
 	case preparesFirst:
 		state := e.inheritance(s, next)
@@ -214,6 +214,9 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 	}
 
 	state.Interrupted = e.rollout.isInterrupted(t) && !e.rollout.idle()
+	if state.Interrupted {
+		state.ServedBefore = t.SlotState.ServedBefore
+	}
 
 	// A new spec gets a fresh start, on the same data.
 	if t.outdated && !next.earlier {

@@ -36,3 +36,6 @@ func (f format) storesPassedOver() bool { return f.storesNamesakes() }
 
 // storesInterruptions reports whether SlotState.Interrupted may be written.
 func (f format) storesInterruptions() bool { return uint32(f) >= store.FormatInterruptions }
+
+// storesServedBefore reports whether SlotState.ServedBefore may be written.
+func (f format) storesServedBefore() bool { return uint32(f) >= store.FormatServedBefore }

@@ -57,7 +57,7 @@ func (g *guard) mayStop(s *slot, old, successor *draft) bool {
 
 	g.down[s] = true
 	if successor != nil {
-		successor.SlotState.Interrupted = g.format.storesInterruptions()
+		g.rollout.interrupt(successor, g.format)
 	}
 	return true
 }
@@ -100,18 +100,37 @@ func (g *guard) excuseDisplaced() {
 		return
 	}
 
-	slots, serving := g.slots.occupied(), 0
+	slots := g.slots.occupied()
+	serving := countServing(slots)
 	for _, s := range slots {
-		if s.serving() != nil {
-			serving++
+		if serving >= count(progress.IdleSlots) && holdsNoRoom(s.current) {
+			s.current.SlotState.Interrupted, s.current.SlotState.ServedBefore = false, 0
 		}
 	}
+}
 
+// wasDisplaced reports whether excuseDisplaced would have ended the interruption of a task's slot, had the spec not changed first.
+func wasDisplaced(t *draft, serving int) bool {
+	before := count(t.SlotState.ServedBefore)
+	return before > 0 && serving >= before && holdsNoRoom(t)
+}
+
+func holdsNoRoom(t *draft) bool { return task.Unplaced(t.Task) || task.Ended(t.Task) }
+
+func countServing(slots []*slot) (n int) {
 	for _, s := range slots {
-		hasNoRoom := task.Unplaced(s.current.Task) || task.Ended(s.current.Task)
-		if serving >= count(progress.IdleSlots) && hasNoRoom {
-			s.current.SlotState.Interrupted = false
+		if s.serving() != nil {
+			n++
 		}
+	}
+	return n
+}
+
+// interrupt records in a successor that the rollout has stopped the task that served in its slot.
+func (r *rollout) interrupt(successor *draft, f format) {
+	successor.SlotState.Interrupted = f.storesInterruptions()
+	if f.storesServedBefore() {
+		successor.SlotState.ServedBefore = r.status.GetProgress().GetIdleSlots()
 	}
 }
 
