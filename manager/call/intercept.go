@@ -340,7 +340,8 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 	}
 	r := state.Request{
 		ID: wire.Incoming(ctx, wire.RequestID), Caller: e.Caller.String(), Message: e.Message, Origin: holdfast.Origin_ORIGIN_GRPC,
-		Done: func(revision uint64) { e.Revision = revision },
+		IsRetry: wire.Incoming(ctx, wire.Retry) == "true",
+		Done:    func(revision uint64) { e.Revision = revision },
 	}
 	if r.KnownFormat, err = wire.IncomingFormat(ctx); err != nil {
 		return nil, err

@@ -33,7 +33,7 @@ import (
 // Bounds.
 const (
 	maxBody    = 2 << 20 // the largest config, in base64
-	maxStreams = 500     // of logs and events; they share the 1,000 calls of one connection with all other requests
+	maxStreams = 500     // of logs and events
 
 	headerTimeout = 10 * time.Second // also for the TLS handshake
 	idleTimeout   = 2 * time.Minute

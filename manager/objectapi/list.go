@@ -119,7 +119,7 @@ func (s *Server) page(tx store.ReadTx, who *rights.Rights, k *store.AnyTable, r 
 		return &holdfast.ListResponse{Revision: tx.Revision(), Remaining: n}, 0, err
 	}
 	m := message{limit: pageLimit(r.Limit, maxPage), maxBytes: s.pageBytes}
-	all, total, err := find(tx, list, r.KeysOnly, m.limit)
+	all, total, err := find(tx, list, r, m.limit)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -155,7 +155,7 @@ func (s *Server) Scan(r *holdfast.ListRequest, stream grpc.ServerStreamingServer
 	if err != nil {
 		return err
 	}
-	all, left, err := find(tx, list, r.KeysOnly, 0)
+	all, left, err := find(tx, list, r, 0)
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,11 @@ package objectapi
 
 import (
 	"iter"
+	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/query"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -15,38 +17,50 @@ type sent struct {
 	size int
 }
 
-// find returns the objects of a list in the form in which they are sent, and the length of the list. It may return only the
-// first limit objects, unless limit is 0. With keys, they have only their keys.
-func find(tx store.ReadTx, list query.List, keys bool, limit int) (all iter.Seq[sent], total uint64, err error) {
-	k := list.Table.Describe()
-	if !keys {
+// find returns the objects of a list in the form in which they are sent, and the length of the list. It may return only the first limit
+// objects, unless limit is 0. Then the length may be a lower bound, if the request allows that.
+func find(tx store.ReadTx, list query.List, r *holdfast.ListRequest, limit int) (all iter.Seq[sent], total uint64, err error) {
+	if page, total, ok := list.Front(tx, limit, r.SkipCount); ok {
+		return sendEncoded(tx, list.Table, slices.Values(page), r.KeysOnly), total, nil
+	}
+	if !r.KeysOnly {
 		if encoded, total, ok := list.Encoded(tx, limit); ok {
-			return func(yield func(sent) bool) {
-				for o := range encoded {
-					one := sent{query.Encoded(k.Number, o.Data), o.ID, len(o.Data)}
-					if !k.Public(o.Data) {
-						public := query.Redact(list.Table.Get(tx, o.ID))
-						one = sent{query.Wrap(public), o.ID, public.Size()}
-					}
-					if !yield(one) {
-						return
-					}
-				}
-			}, total, nil
+			return sendEncoded(tx, list.Table, encoded, false), total, nil
 		}
 	}
+
 	found, total, err := list.Stream(tx, limit)
 	return func(yield func(sent) bool) {
 		for o := range found {
-			if keys {
-				o = k.Keys(o)
-			}
-			o = query.Redact(o)
-			if !yield(sent{query.Wrap(o), o.GetID(), o.Size()}) {
+			if !yield(sendDecoded(list.Table, o, r.KeysOnly)) {
 				return
 			}
 		}
 	}, total, err
+}
+
+// sendEncoded yields objects as they are stored, if they have nothing to leave out.
+func sendEncoded(tx store.ReadTx, t *store.AnyTable, all iter.Seq[store.Encoded], keysOnly bool) iter.Seq[sent] {
+	k := t.Describe()
+	return func(yield func(sent) bool) {
+		for o := range all {
+			one := sent{query.Encoded(k.Number, o.Data), o.ID, len(o.Data)}
+			if keysOnly || !k.Public(o.Data) {
+				one = sendDecoded(t, t.Get(tx, o.ID), keysOnly)
+			}
+			if !yield(one) {
+				return
+			}
+		}
+	}
+}
+
+func sendDecoded(t *store.AnyTable, o state.Object, keysOnly bool) sent {
+	if keysOnly {
+		o = t.Describe().Keys(o)
+	}
+	o = query.Redact(o)
+	return sent{query.Wrap(o), o.GetID(), o.Size()}
 }
 
 // message is a reply that is being filled with objects.

@@ -51,7 +51,7 @@ func (s *Server) replay(r *holdfast.TxnRequest, result store.Result) ([]*holdfas
 	return results, nil
 }
 
-// target returns the table and the ID of the object that an operation changes. The ID may be empty for a create.
+// target returns the table and the ID of the object that an operation changes. The ID is empty for a put, and may be for a create.
 func target(operation *holdfast.Operation) (*store.AnyTable, string, error) {
 	var given *holdfast.Object
 	switch op := operation.GetOp().(type) {
@@ -59,6 +59,8 @@ func target(operation *holdfast.Operation) (*store.AnyTable, string, error) {
 		given = op.Create
 	case *holdfast.Operation_Update:
 		given = op.Update.GetObject()
+	case *holdfast.Operation_Put:
+		return store.Resources.AnyTable, "", nil
 	case *holdfast.Operation_Remove:
 		k, err := query.Table("kind", op.Remove.GetKind())
 		return k, op.Remove.GetID(), err
@@ -80,6 +82,10 @@ func target(operation *holdfast.Operation) (*store.AnyTable, string, error) {
 // operations. ids are the IDs of all objects that the transaction changed, in order. Those that no operation names
 // are either new, or older and changed as a side effect, like the tasks of a removed node.
 func (p pastTxn) created(operations []*holdfast.Operation, ids []string) ([]string, error) {
+	if operations[0].GetPut() != nil { // it changes one resource, which may be new or old
+		return ids, nil
+	}
+
 	want := 0
 	named := map[string]bool{}
 	for _, operation := range operations {

@@ -38,11 +38,8 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 	var results []*holdfast.Object
 	var ofRestores []string
 	result, err := s.store.Update(ctx, func(tx *store.Tx) error {
-		if err := checkPreconditions(tx, who, r, lists); err != nil {
-			return err
-		}
 		var err error
-		results, err = s.run(tx, who, r, restored.choices(tx))
+		results, err = s.transact(tx, who, r, lists, restored)
 		if err == nil && isDryRun {
 			ofRestores = restoreWarnings(r.Operations, restored.tx, tx)
 			return errDryRun
@@ -61,6 +58,19 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 		ofRestores = s.committedRestoreWarnings(r.Operations, result.Revision)
 	}
 	return &holdfast.TxnResponse{Revision: result.Revision, Objects: results, Warnings: append(warnings(r.Operations), ofRestores...)}, nil
+}
+
+// transact checks the preconditions of a request and runs its operations, under the write lock.
+func (s *Server) transact(
+	tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, lists unchangedLists, restored restores,
+) ([]*holdfast.Object, error) {
+	if putIn(r) != nil {
+		return s.runPut(tx, who, r, lists)
+	}
+	if err := checkPreconditions(tx, who, r, lists); err != nil {
+		return nil, err
+	}
+	return s.run(tx, who, r, restored.choices(tx))
 }
 
 // errDryRun ends a transaction whose operations have succeeded and must be undone.
@@ -106,7 +116,7 @@ func checkTxn(who *rights.Rights, r *holdfast.TxnRequest) error {
 		}
 	}
 	for i, o := range r.Operations {
-		if err := checkOperation(who, operationPath(i), o); err != nil {
+		if err := checkOperation(who, operationPath(i), o, len(r.Operations)); err != nil {
 			return err
 		}
 	}
@@ -115,7 +125,8 @@ func checkTxn(who *rights.Rights, r *holdfast.TxnRequest) error {
 
 func operationPath(i int) string { return "operations[" + strconv.Itoa(i) + "]" }
 
-func checkOperation(who *rights.Rights, path string, o *holdfast.Operation) error {
+// checkOperation checks one of a number of operations.
+func checkOperation(who *rights.Rights, path string, o *holdfast.Operation, operations int) error {
 	switch o.GetOp().(type) {
 	case *holdfast.Operation_Create:
 		path += ".create"
@@ -127,10 +138,12 @@ func checkOperation(who *rights.Rights, path string, o *holdfast.Operation) erro
 		path += ".restore"
 	case *holdfast.Operation_Rotate:
 		path += ".rotate"
+	case *holdfast.Operation_Put:
+		return checkPut(who, path+".put", o.GetPut(), operations)
 	case *holdfast.Operation_DryRun:
 		return errkind.Field(path+".dry_run", "must be the last operation")
 	default:
-		return errcode.Empty.At(path).WithHint("set create, update, remove, restore or rotate")
+		return errcode.Empty.At(path).WithHint("set create, update, put, remove, restore or rotate")
 	}
 	k, id, err := target(o)
 	if err != nil {

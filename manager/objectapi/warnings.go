@@ -1,6 +1,7 @@
 package objectapi
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/gogo/protobuf/types"
@@ -13,10 +14,7 @@ import (
 // warnings returns what is accepted in some operations, but is probably a mistake.
 func warnings(operations []*holdfast.Operation) (all []string) {
 	for _, o := range operations {
-		r := o.GetCreate().GetResource()
-		if r == nil {
-			r = o.GetUpdate().GetObject().GetResource()
-		}
+		r := cmp.Or(o.GetCreate().GetResource(), o.GetUpdate().GetObject().GetResource(), o.GetPut().GetResource())
 		if r == nil {
 			continue
 		}

@@ -144,7 +144,7 @@ func notConnected(addr string, err error) error {
 // headers returns the metadata that belongs to the call, and the headers of its caller.
 func (p *Proxy) headers(ctx context.Context, caller metadata.MD, seen uint64) metadata.MD {
 	out := caller.Copy()
-	for _, key := range []string{wire.Read, wire.RequestID, wire.Message, wire.Format} {
+	for _, key := range []string{wire.Read, wire.RequestID, wire.Retry, wire.Message, wire.Format} {
 		if value := wire.Incoming(ctx, key); value != "" {
 			out.Set(key, value)
 		}

@@ -23,11 +23,20 @@ type Filter struct {
 
 	resourceKind string          // of all objects that By selects, or ""
 	names        store.NameRange // selects the same objects as By, if its Kind is set
+	shortcuts    shortcuts       // zero unless the filter is from Prepare
 }
 
 // Select returns the filter for a selector. It fails with errkind.Invalid if the kind does not have a field that the
 // selector uses. path is the selector's path in the request, for errors.
 func Select(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, error) {
+	f, err := Prepare(t, path, s)
+	f.shortcuts = shortcuts{}
+	return f, err
+}
+
+// Prepare is like Select, but the caller may change the filter only through And and AndBy. In return, lists of resources need not decode
+// them, and watchers have better cues.
+func Prepare(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, error) {
 	f := Filter{Table: t}
 	fields, err := fieldsOf(path, s)
 	if err != nil {
@@ -71,11 +80,13 @@ func Select(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, error
 		labels := t.Describe().Labels
 		f = f.And(func(o state.Object) bool { return HasLabels(labels(o), s.Labels) })
 	}
+	f.shortcuts = newShortcuts(s, all, w)
 	return f, nil
 }
 
 // And returns a filter that also requires keep to return true.
 func (f Filter) And(keep func(state.Object) bool) Filter {
+	f.shortcuts.labelsSuffice = false
 	if before := f.Keep; before != nil {
 		f.Keep = func(o state.Object) bool { return before(o) && keep(o) }
 	} else {

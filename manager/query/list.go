@@ -97,7 +97,7 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
-	found, err := l.candidates(tx)
+	found, err := l.kept(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -110,15 +110,30 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 	// Without an ID, a bound comes before all objects with its name.
 	start, end := item{name: strings.ToLower(l.Start)}, item{name: strings.ToLower(l.End)}
 	return func(yield func(item) bool) {
-		for o := range found {
-			i := l.item(o)
+		for i := range found {
 			isSkipped := l.After != "" && l.compare(i, after) <= 0 || l.Start != "" && l.compare(i, start) < 0
 			isBeyond := l.End != "" && l.compare(i, end) >= 0
-			if !isSkipped && !isBeyond && (l.Keep == nil || l.Keep(o)) && !yield(i) {
+			if !isSkipped && !isBeyond && !yield(i) {
 				return
 			}
 		}
 	}, nil
+}
+
+// kept returns the items that the filter selects. They may include some outside of the list's bounds.
+func (l *List) kept(tx store.ReadTx) (iter.Seq[item], error) {
+	if items, ok := l.encodedItems(tx); ok {
+		return items, nil
+	}
+	found, err := l.candidates(tx)
+	return func(yield func(item) bool) {
+		for o := range found {
+			isKept := l.Keep == nil || l.Keep(o)
+			if isKept && !yield(l.item(o)) {
+				return
+			}
+		}
+	}, err
 }
 
 // candidates returns the objects that the best index finds. They include all objects of the list.
@@ -361,7 +376,7 @@ func holdingFew(items iter.Seq[item]) iter.Seq[item] {
 	return func(yield func(item) bool) {
 		bytes := 0
 		for i := range items {
-			if bytes <= maxHeldBytes {
+			if i.object != nil && bytes <= maxHeldBytes {
 				bytes += i.object.Size()
 			}
 			if bytes > maxHeldBytes {

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/selector"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -16,6 +17,7 @@ type where struct {
 	by           []store.By
 	keep         func(state.Object) bool // nil if the indexes answer all of it
 	resourceKind string                  // the one kind of resource that by selects, or ""
+	rest         selector.Selector       // what keep tests
 }
 
 func parseWhere(t *store.AnyTable, path, text string) (w where, err error) {
@@ -44,6 +46,7 @@ func parseWhere(t *store.AnyTable, path, text string) (w where, err error) {
 		_, exact := indexFor(k, key, values)
 		return exact
 	})
+	w.rest = rest
 	if !rest.Empty() {
 		w.keep = func(o state.Object) bool { return k.Matches(rest, o) }
 	}

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/schema"
 	"holdfast/internal/model/schemaversion"
+	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -29,10 +30,7 @@ func updateExtension(tx *store.Tx, e *api.Extension) (*api.Extension, error) {
 	if KeepsNewerSchema(tx, old, e) {
 		return old, nil
 	}
-	if e.Schema == nil && !tx.CallerKnows(store.FormatSchemas) { // it has dropped the field without knowing
-		kept := *e
-		kept.Schema, e = old.Schema, &kept
-	}
+	e = olderclient.KeptExtensionFields(tx, old, e)
 	updated, err := typed[*api.Extension](described{store.Extensions.AnyTable}.update(tx, e))
 	return updated, checkExtension(tx, old.Schema, e, err)
 }
@@ -57,17 +55,18 @@ func hasVersionRules(tx *store.Tx, s *api.Schema) bool {
 	return s != nil && len(s.JSON) <= schema.MaxBytes && store.FormatOf(tx) >= kinds.OwnersFormat
 }
 
-// checkExtension checks the schema of an extension, unless there is an error already. stored is its earlier schema, or nil.
+// checkExtension checks the settings of an extension, unless there is an error already. stored is its earlier schema, or nil.
 func checkExtension(tx *store.Tx, stored *api.Schema, e *api.Extension, err error) error {
-	if err != nil || e.Schema == nil {
+	if err != nil {
 		return err
 	}
 
 	err = checkFormat(tx, e)
-	if err == nil && hasVersionRules(tx, e.Schema) {
+	hasNewSchema := e.Schema != nil && !e.Schema.Equal(stored)
+	if err == nil && hasNewSchema && hasVersionRules(tx, e.Schema) {
 		err = schemaversion.CheckChange(stored, e.Schema)
 	}
-	if err == nil {
+	if err == nil && hasNewSchema {
 		err = tx.CheckSchema(e)
 	}
 	return errkind.Naming(err, store.Extensions.Noun(), e.Annotations.Name)

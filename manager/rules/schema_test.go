@@ -192,3 +192,44 @@ func TestSchemaVersionsNeedTheirFormat(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func limitVersions(n uint64) func(*store.Tx) error {
+	return func(tx *store.Tx) error {
+		found, err := store.Extensions.FindAll(tx, store.ByName("widget"))
+		if err != nil {
+			return err
+		}
+		e := found[0].Copy()
+		e.MaxVersions = n
+		_, err = rules.Update(tx, e, false)
+		return err
+	}
+}
+
+func TestMaxVersionsOfAKind(t *testing.T) {
+	old := newWorld(t)
+	old.must(func(tx *store.Tx) error {
+		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.FormatMaxVersions - 1})
+		return err
+	})
+	old.must(setSchema(nil))
+	says(t, old.try(limitVersions(1)), errkind.Refused, "limits for the versions of a kind need cluster format 7")
+
+	w := newWorld(t).withPresentFormat()
+	w.must(setSchema(versioned(1, "")))
+	w.must(limitVersions(1))
+
+	// A client of release 0.7.0 drops the field without knowing.
+	w.request.KnownFormat = store.FormatMaxVersions - 1
+	w.must(func(tx *store.Tx) error {
+		all, err := store.Extensions.FindAll(tx, store.All())
+		if err == nil {
+			_, err = rules.Update(tx, &api.Extension{ID: all[0].ID, Meta: all[0].Meta, Annotations: named("widget"), Schema: versioned(2, "")}, false)
+		}
+		return err
+	})
+	all, err := store.Extensions.FindAll(w.Root(), store.ByName("widget"))
+	if err != nil || all[0].MaxVersions != 1 || !all[0].Schema.Equal(versioned(2, "")) {
+		t.Errorf("got %v, %v", all, err)
+	}
+}

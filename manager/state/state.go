@@ -65,6 +65,9 @@ type Request struct {
 	Message string // the caller's reason for the change
 	Origin  holdfast.Origin
 
+	// IsRetry is set if the caller got no answer to an earlier attempt with the same ID, which may therefore still arrive.
+	IsRetry bool
+
 	// KnownFormat is the newest cluster format whose fields the caller can express. An update keeps the stored fields of later formats.
 	// It is 0 for the managers themselves, which know all fields.
 	KnownFormat uint32

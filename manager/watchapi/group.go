@@ -11,7 +11,7 @@ import (
 )
 
 // group holds the watchers of a stream that are at the same position. It finds those that a change may concern by
-// kind and, for watchers that select exact values, by these values.
+// kind and, for watchers with a cue, by the values of that cue.
 type group struct {
 	members  int
 	tables   map[holdfast.Kind]*members
@@ -28,15 +28,16 @@ type members struct {
 	exact map[string]map[string][]member // by index and value
 }
 
-// member is a watcher with its filter for the kind.
+// member is a watcher with its filter and its cue for the kind.
 type member struct {
-	w *watcher
-	t query.Filter
+	w   *watcher
+	t   query.Filter
+	cue store.Cue
 }
 
 func (g *group) add(w *watcher) {
 	g.members++
-	for _, t := range w.tables {
+	for i, t := range w.tables {
 		if g.tables == nil {
 			g.tables = map[holdfast.Kind]*members{}
 		}
@@ -44,7 +45,7 @@ func (g *group) add(w *watcher) {
 		if g.tables[kind] == nil {
 			g.tables[kind] = &members{}
 		}
-		g.tables[kind].add(member{w, t})
+		g.tables[kind].add(member{w, t, w.cues[i]})
 	}
 	g.setInterest()
 }
@@ -76,8 +77,8 @@ func (m *members) values(kind holdfast.Kind) (all []store.Value) {
 }
 
 func (m *members) add(one member) {
-	index, values, exact := one.t.By.Exact()
-	if !exact {
+	index, values := one.cue.Index, one.cue.Values
+	if index == "" {
 		m.any = append(m.any, one)
 		return
 	}
@@ -94,9 +95,9 @@ func (m *members) add(one member) {
 
 func (g *group) remove(w *watcher) {
 	g.members--
-	for _, t := range w.tables {
+	for i, t := range w.tables {
 		m := g.tables[t.Table.Kind()]
-		m.remove(member{w, t})
+		m.remove(member{w, t, w.cues[i]})
 		if len(m.any) == 0 && len(m.exact) == 0 {
 			delete(g.tables, t.Table.Kind())
 		}
@@ -108,8 +109,8 @@ func (m *members) remove(one member) {
 	without := func(all []member) []member {
 		return slices.DeleteFunc(all, func(o member) bool { return o.w == one.w })
 	}
-	index, values, exact := one.t.By.Exact()
-	if !exact {
+	index, values := one.cue.Index, one.cue.Values
+	if index == "" {
 		m.any = without(m.any)
 		return
 	}

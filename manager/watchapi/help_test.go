@@ -53,7 +53,12 @@ func newFixture(t testing.TB, cfg watchapi.Config) *fixture {
 	loop := storetest.NewLoop(t, store.Options{})
 	f := &fixture{t: t, store: loop.Store, loop: loop}
 	f.leader.Store(true)
-	cfg.Store, cfg.Reader, cfg.HasLeader = f.store, reader{f.store}, f.leader.Load
+	cfg.Reader, cfg.HasLeader = reader{f.store}, f.leader.Load
+	if counting, ok := cfg.Store.(*countingStore); ok {
+		counting.Store = f.store
+	} else {
+		cfg.Store = f.store
+	}
 	f.server = watchapi.New(cfg)
 	s := grpc.NewServer(grpc.ForceServerCodecV2(codec.New()), grpc.MaxSendMsgSize(64<<20),
 		grpc.StreamInterceptor(func(srv any, stream grpc.ServerStream, _ *grpc.StreamServerInfo, handle grpc.StreamHandler) error {

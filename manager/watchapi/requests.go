@@ -66,6 +66,7 @@ func (w *stream) create(id uint64, one *watcher, err error) error {
 		one.id = w.nextID
 	}
 	w.watchers[one.id] = one
+	w.server.cues.take(one)
 	if err := w.conn.Send(&holdfast.WatchResponse{
 		WatcherID: one.id, Revision: one.at,
 		Message: &holdfast.WatchResponse_Created{Created: &holdfast.WatcherCreated{}},
@@ -145,8 +146,7 @@ func (w *stream) position(one *watcher) uint64 {
 // cancel removes a watcher and tells the client why. why is nil if the client asked for it.
 func (w *stream) cancel(one *watcher, why error) error {
 	at := w.position(one)
-	delete(w.watchers, one.id)
-	w.server.watchers.give(1)
+	w.forget(one)
 	is := func(o *watcher) bool { return o == one }
 	w.future = slices.DeleteFunc(w.future, is)
 	w.behind = slices.DeleteFunc(w.behind, is)
@@ -154,6 +154,13 @@ func (w *stream) cancel(one *watcher, why error) error {
 		w.group.remove(one)
 	}
 	return w.sendCanceled(one.id, at, why)
+}
+
+// forget removes a watcher from the stream, and from the counts of the server.
+func (w *stream) forget(one *watcher) {
+	delete(w.watchers, one.id)
+	w.server.watchers.give(1)
+	w.server.cues.release(one)
 }
 
 // skipCompacted moves the group to the floor, and cancels those of its watchers that need earlier changes. why is the error of reading

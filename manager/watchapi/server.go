@@ -6,8 +6,8 @@
 //	api.RegisterWatchServer(grpcServer, watchapi.NewSwarm(server))
 //
 // A watcher is a position in the store's change log. The handler of a stream owns all its watchers. It reads the log
-// from their positions, sends events, and sleeps once everything is sent, until the store wakes it because one of
-// their kinds has changed. A second goroutine receives the client's requests.
+// from their positions, sends events, and sleeps once everything is sent, until the store wakes it because of a change
+// that matches the cue of a watcher. A second goroutine receives the client's requests.
 //
 // Nothing is queued, so a client that does not read blocks only its own handler. If the log is compacted past the
 // position of a watcher, that watcher is canceled with an error that names the floor.
@@ -105,6 +105,7 @@ type Server struct {
 	cfg      Config
 	streams  budget
 	watchers budget
+	cues     cueUsers
 }
 
 var _ holdfast.WatchServer = (*Server)(nil)

@@ -58,7 +58,11 @@ func (s *Server) Watch(conn grpc.BidiStreamingServer[holdfast.WatchRequest, hold
 		buffer: make([]store.Entry, 0, batchSize), leader: leaderCheck{cfg: &s.cfg},
 	}
 	close(w.ready)
-	defer func() { s.watchers.give(len(w.watchers)) }()
+	defer func() {
+		for _, one := range w.watchers {
+			w.forget(one)
+		}
+	}()
 	go w.receive() // ends when the call does
 	return w.run(local)
 }

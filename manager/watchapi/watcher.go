@@ -22,6 +22,7 @@ const maxCreateBytes = 32 << 10
 type watcher struct {
 	id       uint64
 	tables   []query.Filter // filter for each kind that it watches
+	cues     []store.Cue    // for each filter; see cueUsers
 	actions  uint8          // set of holdfast.Actions
 	previous bool
 	progress bool

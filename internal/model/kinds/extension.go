@@ -15,10 +15,10 @@ func extension() Description[*api.Extension] {
 		Columns:     []Column[*api.Extension]{{"DESCRIPTION", (*api.Extension).GetDescription}},
 		Check: func(v View, old, now *api.Extension) error {
 			switch {
-			case old == nil, now != nil && changesOnlySchema(old, now):
+			case old == nil, now != nil && changesOnlySettings(old, now):
 				return nil
 			case now != nil:
-				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension; only the schema can change")
+				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension; only the schema and max_versions can change")
 			}
 			for r := range v.Having(holdfast.Kind_KIND_RESOURCE, FieldResourceKind, strings.ToLower(old.Annotations.Name)) {
 				return errkind.New(errkind.Refused, "is used by the resource %s", r.Annotated().Name).
@@ -29,6 +29,7 @@ func extension() Description[*api.Extension] {
 	}
 }
 
-func changesOnlySchema(old, now *api.Extension) bool {
-	return !now.Schema.Equal(old.Schema) && now.Annotations.Equal(old.Annotations) && now.Description == old.Description
+func changesOnlySettings(old, now *api.Extension) bool {
+	changesSettings := !now.Schema.Equal(old.Schema) || now.MaxVersions != old.MaxVersions
+	return changesSettings && now.Annotations.Equal(old.Annotations) && now.Description == old.Description
 }

@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
@@ -72,6 +73,20 @@ func checkResource(v View, old, now *api.Resource) error {
 		return nil
 	}
 	return errkind.Field("kind", "there is no extension %q", now.Kind).WithHint("create the extension first")
+}
+
+// ReplaceResource returns a stored resource with the content of a new one. The owner and the finalizers stay, unless the new one has some.
+func ReplaceResource(stored, with *api.Resource, keepsStatus bool) *api.Resource {
+	next := *stored
+	next.Annotations.Labels, next.TTL, next.SessionID, next.Payload = with.Annotations.Labels, with.TTL, with.SessionID, with.Payload
+	next.Owner = cmp.Or(with.Owner, stored.Owner)
+	if len(with.Finalizers) > 0 {
+		next.Finalizers = with.Finalizers
+	}
+	if !keepsStatus {
+		next.Status = with.Status
+	}
+	return &next
 }
 
 // ResourceKind returns the kind of a resource, or "" for any other object.

@@ -39,6 +39,7 @@ import (
 	"strings"
 
 	"holdfast/errkind"
+	"holdfast/internal/encoding/annotations"
 )
 
 // Fields of every kind.
@@ -106,6 +107,23 @@ func (s Selector) WithoutSets(drop func(key string, values []string) bool) Selec
 	return Selector{slices.DeleteFunc(slices.Clone(s.requirements), func(r requirement) bool { return r.op == in && drop(r.key, r.values) })}
 }
 
+// Existing yields the key of each requirement that only asks for the key to exist.
+func (s Selector) Existing() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, r := range s.requirements {
+			if r.op == exists && !yield(r.key) {
+				return
+			}
+		}
+	}
+}
+
+// OfLabels returns the requirements of s for labels. isWhole reports whether s has no others.
+func (s Selector) OfLabels() (_ Selector, isWhole bool) {
+	labels := slices.DeleteFunc(slices.Clone(s.requirements), func(r requirement) bool { return isField(r.key) })
+	return Selector{labels}, len(labels) == len(s.requirements)
+}
+
 // Lower returns s with the values for a key in lower case.
 func (s Selector) Lower(key string) Selector {
 	requirements := slices.Clone(s.requirements)
@@ -152,6 +170,24 @@ func (r requirement) matches(labels map[string]string, fields func(key string) [
 		value, there = labels[r.key]
 		found = there && r.has(value)
 	}
+	return r.holds(there, found)
+}
+
+// MatchesEncoded is like Matches for a selector without fields, and for labels that are not decoded. It allocates nothing.
+func (s Selector) MatchesEncoded(labels annotations.Encoded) bool {
+	for i := range s.requirements {
+		r := &s.requirements[i]
+		value, there := labels.Label(r.key)
+		found := there && slices.ContainsFunc(r.values, func(wanted string) bool { return wanted == string(value) })
+		if !r.holds(there, found) {
+			return false
+		}
+	}
+	return true
+}
+
+// holds reports whether a requirement is met, given whether its key exists, and whether it has one of the values.
+func (r requirement) holds(there, found bool) bool {
 	switch r.op {
 	case exists:
 		return there

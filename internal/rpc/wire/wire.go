@@ -24,6 +24,8 @@ const (
 	// RequestID identifies a write, so that a retry returns the first outcome. Its value is
 	// "REV.RANDOM", where REV is the newest revision that the client had seen when it made the ID.
 	RequestID = "holdfast-request-id"
+	// Retry is "true" in an attempt of a write if an earlier attempt was sent, but not answered.
+	Retry = "holdfast-retry"
 	// Format is the newest cluster format whose fields the caller knows. An update keeps the stored fields of later formats.
 	Format = "holdfast-format"
 	// Message is the reason for a write, which the history records. The value is encoded with EscapeText.

@@ -18,7 +18,7 @@ const (
 	maxPage     = 10_000
 
 	maxWatchedKinds = 64
-	maxWatches      = 500 // they share the 1,000 calls of one connection with all other requests
+	maxWatches      = 500
 
 	// All requests together hold at most maxHeld bytes of bodies, items, pages and unsent events. The first freeBytes of each request do
 	// not count, so that small requests pass while large ones are refused.

@@ -114,7 +114,9 @@ func (q *request) page(ctx context.Context, kind holdfast.Kind, selector holdfas
 		return nil, err
 	}
 
-	r := &holdfast.ListRequest{Kind: kind, Selector: selector, Sort: holdfast.Sort_SORT_NAME, Limit: limit, Continue: q.query.Get("continue")}
+	r := &holdfast.ListRequest{
+		Kind: kind, Selector: selector, Sort: holdfast.Sort_SORT_NAME, Limit: limit, Continue: q.query.Get("continue"), SkipCount: true,
+	}
 	err = q.server.fetchers.do(ctx, func() (err error) {
 		if page, err = q.server.client.Objects().List(ctx, r); err != nil {
 			return err

@@ -23,6 +23,7 @@ func (tx *Tx) storeActions(changelist []state.Change) []StoreAction {
 		key := records.Key{Kind: c.Kind, ID: c.Object().GetID()}
 		actions[i] = tableOf(c.Kind).storeAction(c, tx.ahead.At(key))
 		actions[i].Purge = tx.purged[key]
+		actions[i].MaxVersions = tx.maxVersions(c)
 	}
 	return actions
 }

@@ -65,7 +65,7 @@
 //   - tx.go: Tx, its changelist, the meta of objects, and the limits of a transaction
 //   - write.go: creating, updating and deleting an object, with the checks of Meta.Version and of unique names
 //   - update.go: the steps of Update under the write lock, and the check of a transaction's size
-//   - retry.go: whether a retry runs again, also after its record is gone, and refusing a request ID that is reused or too old
+//   - retry.go: whether a retry runs again, also after its record is gone, and refusing a request ID that is reused, too old or late
 //   - await.go: waiting for a commit, confirming a transaction that has only read, and Queued
 //   - split.go: Splitter, which callers use to divide many writes into transactions
 //   - action.go: StoreAction
@@ -73,10 +73,13 @@
 //   - leader.go: what raft tells the leader, and when HEAD is reset
 //   - events.go: replacing ROOT, ViewAndWatch, and the events on the watch queue
 //   - wake.go: waking the readers that follow the change log, as the watches of clients do
+//   - cues.go: the prefixes and labels that a sleeping reader can wait for, although they have no index
 //   - log.go: reading the change log; the errors for compacted and future revisions come from changelog.Log.Check
 //   - compact.go: requesting a compaction; changelog.Retention computes how far, and changelog.Log.Trim removes the revisions
 //   - versions.go: reading earlier specs, and the limits and defaults for how many are kept
-//   - resources.go: reading resources by name and by owner, checking their quotas, and recording their times left
+//   - names.go: NameRange, which reads the resources of a kind in the order of their names
+//   - resources.go: reading resources by owner, checking their quotas, and recording their times left
+//   - extensions.go: keeping extensions decoded, and the limit of versions that an extension sets
 //   - schema.go: checking resources against their JSON Schema
 //   - snapshot.go: saving a snapshot
 //   - restore.go: Restore, which loads a snapshot and replaces the state; records.Filler checks the IDs, and this file all else

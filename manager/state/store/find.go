@@ -9,6 +9,8 @@ import (
 
 	memdb "github.com/hashicorp/go-memdb"
 
+	"holdfast/api/holdfast"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/indexes"
 	"holdfast/manager/state/store/internal/records"
@@ -22,6 +24,8 @@ func (t *AnyTable) find(tx ReadTx, by By) iter.Seq[state.Object] {
 			return t.scan(tx, t.index(indexID), by.value, by.prefix)
 		case t.index(by.index).Scan:
 			return t.find(tx, And(All(), by))
+		case t.Kind() == holdfast.Kind_KIND_EXTENSION && by.index == kinds.FieldName && !by.prefix:
+			return slices.Values(extensionsNamed(tx, by.value))
 		}
 		return t.scan(tx, t.index(by.index), by.value, by.prefix)
 	case opOr:

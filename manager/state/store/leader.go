@@ -96,6 +96,7 @@ func (s *MemoryStore) acceptWrites(term uint64) {
 func (s *MemoryStore) resetHead(term uint64, why error) {
 	s.queue.Reset(why)
 	s.head = s.headAtRoot(term)
+	s.late = max(s.late, s.head.Revision) // this member does not know what other leaders have answered
 }
 
 // refuse drops a transaction that does not fit. Every member does the same.

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -14,108 +13,6 @@ import (
 	"holdfast/manager/state/store/internal/records"
 	"holdfast/manager/state/store/internal/usage"
 )
-
-// kindAndName returns the derived index of a table, or nil if it has none.
-func kindAndName(kind holdfast.Kind) *field {
-	if kind != holdfast.Kind_KIND_RESOURCE {
-		return nil
-	}
-	return &field{Name: "kind-name", Values: func(o kinds.Object) []string {
-		r := as[*api.Resource](o)
-		return []string{records.Qualify(r.Kind, r.Annotations.Name)}
-	}}
-}
-
-// NameRange selects resources of one kind by their names, ignoring case. It yields them in the order of their names, and reads no
-// resource before the first one.
-type NameRange struct {
-	Kind   string
-	Prefix string // of all names in the range
-	From   string // lowest name in the range
-	Before string // lowest name above the range, or "" for no such bound
-}
-
-func (r NameRange) prefix() string { return records.Qualify(r.Kind, r.Prefix) }
-
-func (r NameRange) first() string { return max(r.prefix(), records.Qualify(r.Kind, r.From)) }
-
-func (r NameRange) contains(value string) bool {
-	return strings.HasPrefix(value, r.prefix()) && value >= r.first() && !r.endsBefore(value)
-}
-
-func (r NameRange) endsBefore(value string) bool {
-	return r.Before != "" && value >= records.Qualify(r.Kind, r.Before)
-}
-
-// records yields the records of the view's root that are in the range.
-func (r NameRange) records(v view) iter.Seq[records.Record] {
-	t := Resources.AnyTable
-	prefix, first := indexes.Value(indexes.DerivedField, r.prefix()), indexes.Value(indexes.DerivedField, r.first())
-	all := t.recordsOf(v, v.root.keys.Within(t.objects, prefix, first))
-	if r.Before == "" {
-		return all
-	}
-	return func(yield func(records.Record) bool) {
-		for found := range all {
-			if r.endsBefore(t.objects.QualifiedName(found)) || !yield(found) {
-				return
-			}
-		}
-	}
-}
-
-// Objects yields the resources in the range.
-func (r NameRange) Objects(tx ReadTx) iter.Seq[state.Object] {
-	v, t := tx.view(), Resources.AnyTable
-	return func(yield func(state.Object) bool) {
-		for o := range t.merge(v, r.records(v), t.derived, r.prefix(), true, "") {
-			// merge also yields the resources outside the range that the view has in another version.
-			if (v.over == nil || r.contains(t.derived.Values(o)[0])) && !yield(o) {
-				return
-			}
-		}
-	}
-}
-
-// Encoded is like Objects, but does not decode the resources. ok is false if the view has some of them only in the decoded form.
-func (r NameRange) Encoded(tx ReadTx) (all iter.Seq[Encoded], ok bool) {
-	v := tx.view()
-	return func(yield func(Encoded) bool) {
-		for found := range r.records(v) {
-			if !yield(Encoded{found.ID, found.Data}) {
-				return
-			}
-		}
-	}, v.over == nil
-}
-
-// Count returns the number of resources in the range. For a committed revision, it reads none of them.
-func (r NameRange) Count(tx ReadTx) (n int) {
-	v, t := tx.view(), Resources.AnyTable
-	if _, isPast := tx.(*pastTx); v.over != nil && !isPast {
-		for range r.Objects(tx) {
-			n++
-		}
-		return n
-	}
-	start, end := indexes.Value(indexes.DerivedField, r.first()), indexes.Value(indexes.DerivedField, r.prefix())+indexes.AfterAll
-	if r.Before != "" {
-		end = min(end, indexes.Value(indexes.DerivedField, records.Qualify(r.Kind, r.Before)))
-	}
-	if start >= end {
-		return 0
-	}
-	n = v.root.keys.Count(t.objects, start, end)
-	for c := range (Log{root: v.root, revision: v.root.Revision}).changesOf(t, tx.Revision()) { // undo what has happened since
-		if r.contains(t.objects.QualifiedName(c.New)) {
-			n--
-		}
-		if r.contains(t.objects.QualifiedName(c.Old)) {
-			n++
-		}
-	}
-	return n
-}
 
 // The rules for owners need the following reads. They run under the write lock, so they decode no resource.
 

@@ -66,6 +66,25 @@ func (s *MemoryStore) checkRequest(id string, seen, head uint64) (newer, err err
 	return nil, nil
 }
 
+// MayBeLate reports whether another attempt of the request may have been answered already, or may still arrive after this one.
+//
+// Only requests that change something are recorded. So if a retry changes nothing, the first attempt looks new when it arrives later. That
+// is harmless if the request depends on a version, but a blind write would overwrite what has been written meanwhile. Such a write must
+// call MayBeLate first, and change nothing if the result is true. A retry thereby also stops all attempts that are still on their way.
+func (tx *Tx) MayBeLate() bool {
+	seen, err := wire.ParseRequestID(tx.request.ID)
+	if err != nil { // without an ID, the attempts of a request cannot be distinguished from other requests
+		return true
+	}
+
+	// One revision stands for all such requests, so others with an old ID are suspected, too. Their next ID is newer.
+	s := tx.store
+	if tx.request.IsRetry {
+		s.late = max(s.late, seen)
+	}
+	return seen <= s.late
+}
+
 // replay returns the outcome of the first run of a request.
 func (s *MemoryStore) replay(ctx context.Context, r retry) (Result, error) {
 	known := r.first

@@ -118,6 +118,8 @@ type MemoryStore struct {
 	head    *pipeline.Head // valid only while the queue leads in its term; may be nil
 	writers uint64         // number of those that have had the lock
 	writer  atomic.Uint64  // see Writer
+	// late is the highest revision in the IDs of the requests that may have been answered without a record. mu guards it. See MayBeLate.
+	late uint64
 	// distrusted is the revision of the last transaction that this leader has begun with a time that may be wrong.
 	distrusted atomic.Uint64
 

@@ -219,9 +219,9 @@ func (t *AnyTable) Count(tx ReadTx, id string) (n int) {
 	return n
 }
 
-// Values returns an object's values in an index of the table.
+// Values returns an object's values in an index of the table, or in that of a Cue.
 func (t *AnyTable) Values(index string, o state.Object) []string {
-	if x := t.index(index); x != nil {
+	if x := t.wakingField(index); x != nil {
 		return x.Values(o)
 	}
 	return nil

@@ -189,17 +189,22 @@ func findCluster(tx ReadTx, remember *atomic.Pointer[api.Cluster]) *api.Cluster 
 
 // cachedCluster returns the place for the cluster object of a view's root, or nil if the view may have another one than its root.
 func cachedCluster(tx ReadTx) *atomic.Pointer[api.Cluster] {
-	var r *root
-	switch tx := tx.(type) {
-	case readTx:
-		r = tx.root
-	case *Tx:
-		if len(tx.ahead.OfKind(Clusters.Kind())) == 0 {
-			r = tx.root
-		}
-	}
+	r := Clusters.rootBehind(tx)
 	if r == nil {
 		return nil
 	}
 	return r.directories.ClusterCache(r.db, Clusters.objects)
+}
+
+// rootBehind returns the root of a view if both certainly have the same objects in a table, and otherwise nil.
+func (t *AnyTable) rootBehind(tx ReadTx) *root {
+	switch tx := tx.(type) {
+	case readTx:
+		return tx.root
+	case *Tx:
+		if len(tx.ahead.OfKind(t.Kind())) == 0 {
+			return tx.root
+		}
+	}
+	return nil
 }

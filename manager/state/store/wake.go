@@ -32,7 +32,7 @@ type Interest struct {
 	Values []Value
 }
 
-// Value is a value in an index of a kind, as returned by By.Exact.
+// Value is a value in an index of a kind, as By.Exact returns it or as a Cue has it.
 type Value struct {
 	Kind  holdfast.Kind
 	Index string
@@ -161,7 +161,7 @@ func (s *sleepers) committed(e *changelog.Entry) {
 	for i := range e.Changes {
 		c := &e.Changes[i]
 		for index, byValue := range s.byValue[c.Table.Kind.Number] {
-			for _, value := range e.Values(i, tables[c.Table.Position].index(index)) {
+			for _, value := range e.Values(i, tables[c.Table.Position].wakingField(index)) {
 				s.wakeAll(byValue[value], e.Revision, c.Key())
 			}
 		}

@@ -99,12 +99,12 @@ func (r *Rights) CheckName(t *store.AnyTable, n query.Name) error {
 	return nil
 }
 
-// Select is query.Select for the objects that the caller may read.
+// Select is query.Prepare for the objects that the caller may read.
 func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (query.Filter, error) {
 	if err := r.CheckRead(t); err != nil {
 		return query.Filter{}, err
 	}
-	f, err := query.Select(t, path, s)
+	f, err := query.Prepare(t, path, s)
 	if err != nil || r.SeesAll() {
 		return f, err
 	}
@@ -121,7 +121,7 @@ func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (q
 		case len(s.NamePrefixes) == 0:
 			narrowed := *s
 			narrowed.NamePrefixes = prefixes
-			return query.Select(t, path, &narrowed)
+			return query.Prepare(t, path, &narrowed)
 		}
 	}
 	return f.And(r.Sees), nil

@@ -91,10 +91,14 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 
 // KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
 func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
-	if sent == nil || stored == nil || tx.CallerKnows(store.FormatInterruptions) {
+	if sent == nil || stored == nil || tx.CallerKnows(store.FormatServedBefore) {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
+	kept.ServedBefore = stored.ServedBefore
+	if tx.CallerKnows(store.FormatInterruptions) {
+		return &kept
+	}
 	kept.Interrupted = stored.Interrupted
 	if tx.CallerKnows(store.FormatEarlyExits) {
 		return &kept
@@ -129,6 +133,18 @@ func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource 
 	}
 	if !tx.CallerKnows(store.FormatResources) {
 		kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
+	}
+	return &kept
+}
+
+// KeptExtensionFields is like KeptResourceFields, for an extension.
+func KeptExtensionFields(tx *store.Tx, stored, sent *api.Extension) *api.Extension {
+	kept := *sent
+	if !tx.CallerKnows(store.FormatMaxVersions) {
+		kept.MaxVersions = stored.MaxVersions
+	}
+	if !tx.CallerKnows(store.FormatSchemas) {
+		kept.Schema = cmp.Or(sent.Schema, stored.Schema)
 	}
 	return &kept
 }

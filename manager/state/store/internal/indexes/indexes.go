@@ -58,5 +58,16 @@ func (x Keys) Within(t *records.Table, prefix, first string) iter.Seq[[]byte] {
 	}
 }
 
+// Backward yields the keys of a table that are at or above first, and below end, the highest first.
+func (x Keys) Backward(t *records.Table, first, end string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for key := range x[t.Position].Below(end) {
+			if string(key) < first || !yield(key) {
+				return
+			}
+		}
+	}
+}
+
 // Count returns the number of a table's keys that are at or above first, and below end.
 func (x Keys) Count(t *records.Table, first, end string) int { return x[t.Position].Count(first, end) }

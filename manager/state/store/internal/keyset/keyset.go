@@ -56,6 +56,32 @@ func (s Set) From(first string) iter.Seq[[]byte] {
 	}
 }
 
+// Below yields the keys below end, the highest first. Each key is valid only until the next one is yielded, and must not be changed.
+func (s Set) Below(end string) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if s.leaves == nil {
+			return
+		}
+
+		// A leaf can only be read forward, so its keys are unpacked first.
+		var c cursor
+		var keys [][]byte
+		last, _, _ := s.leafFor(end)
+		s.leaves.Descend(last, func(_ string, l leaf) bool {
+			keys = keys[:0]
+			for c.reset(l.data); c.next() && string(c.key) < end; {
+				keys = append(keys, slices.Clone(c.key))
+			}
+			for _, key := range slices.Backward(keys) {
+				if !yield(key) {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
+
 // HasPrefix reports whether any key begins with a prefix.
 func (s Set) HasPrefix(prefix string) bool {
 	for key := range s.From(prefix) {

@@ -58,6 +58,13 @@ func TestSetMatchesAMap(t *testing.T) {
 			if got := keysFrom(set, first); !slices.Equal(got, all[from:]) {
 				t.Fatalf("seed %d, step %d: From(%q) yields %d keys, want %d", seed, step, first, len(got), len(all)-from)
 			}
+			var below []string
+			for key := range set.Below(end) {
+				below = append(below, string(key))
+			}
+			if slices.Reverse(below); !slices.Equal(below, all[:to]) {
+				t.Fatalf("seed %d, step %d: Below(%q) yields %d keys, want %d", seed, step, end, len(below), to)
+			}
 			if got := set.Count(first, end); got != max(0, to-from) {
 				t.Fatalf("seed %d, step %d: Count(%q, %q) = %d, want %d", seed, step, first, end, got, max(0, to-from))
 			}

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	memdb "github.com/hashicorp/go-memdb"
@@ -24,6 +25,7 @@ type directory struct {
 	searches atomic.Int64
 	pages    atomic.Pointer[[]*Page]
 	cluster  atomic.Pointer[api.Cluster] // in the directory of clusters; see ClusterCache
+	named    sync.Map                    // in the directory of extensions; see NameCache
 }
 
 // After returns the directories for a database that was made of another by changing some tables. count is the number of all tables.
@@ -86,6 +88,14 @@ func (d *Directories) ClusterCache(db *memdb.MemDB, clusters *Table) *atomic.Poi
 		return nil
 	}
 	return &d.of[clusters.Position].cluster
+}
+
+// NameCache is like ClusterCache, for decoded objects of a table by their names.
+func (d *Directories) NameCache(db *memdb.MemDB, t *Table) *sync.Map {
+	if d.db != db {
+		return nil
+	}
+	return &d.of[t.Position].named
 }
 
 // successor returns the directory for the table after a change. d may be nil.

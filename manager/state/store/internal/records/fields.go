@@ -117,6 +117,21 @@ func KindOfResource(data []byte) string {
 	return strings.ToLower(string(Field(data, fieldResourceKind)))
 }
 
+// IsOfKind reports whether KindOfResource returns a kind. It reads nothing after that field.
+func IsOfKind(data []byte, kind string) bool {
+	for len(data) > 0 {
+		number, _, content, size := protofield.First(data)
+		if size < 0 {
+			break
+		}
+		if number == fieldResourceKind {
+			return string(content) == kind || strings.ToLower(string(content)) == kind
+		}
+		data = data[size:]
+	}
+	return kind == ""
+}
+
 // QualifiedName returns the value of a record in the derived index, or "" if it has none.
 func (t *Table) QualifiedName(r Record) string {
 	if !t.HasResources() || !r.Exists() {

@@ -3,6 +3,7 @@ package records
 import (
 	"fmt"
 	"iter"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -85,6 +86,20 @@ func (t *Table) Near(txn *memdb.Txn, before *Page, id string) *Page {
 // Covers reports whether an ID certainly belongs to the page. p may be nil.
 func (p *Page) Covers(id string) bool {
 	return p != nil && len(p.records) > 0 && id >= p.records[0].ID && id <= p.high
+}
+
+// prefetch loads the beginning of each record into the processor's cache. A scan would otherwise wait for the memory once per record, while
+// the loads of this loop overlap.
+func (p *Page) prefetch() {
+	const cacheLine, lines = 64, 4
+	var sum byte
+	for i := range p.records {
+		data := p.records[i].Data
+		for at := 0; at < min(len(data), lines*cacheLine); at += cacheLine {
+			sum += data[at]
+		}
+	}
+	runtime.KeepAlive(sum) // or the compiler would drop the loads
 }
 
 // with returns the records of a page after changes.

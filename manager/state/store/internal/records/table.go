@@ -85,6 +85,20 @@ func (t *Table) From(txn *memdb.Txn, id string) iter.Seq[Record] {
 	}
 }
 
+// Scan yields all records, for a reader that looks at the beginning of each. It is about twice as fast as From for that.
+func (t *Table) Scan(txn *memdb.Txn) iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		for p := range t.pages(txn, "") {
+			p.prefetch()
+			for _, r := range p.records {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Write writes changed records, one for each ID. Those without data are removed. before is the state before txn.
 func (t *Table) Write(before, txn *memdb.Txn, changed []Record) error {
 	slices.SortFunc(changed, func(a, b Record) int { return strings.Compare(a.ID, b.ID) })

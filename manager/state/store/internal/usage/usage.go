@@ -41,14 +41,19 @@ func ContentOf(r *api.Resource) int {
 }
 
 // size is the size of some resources, or a change of that size.
-type size struct{ all, leases int }
+type size struct {
+	all, leases int // in bytes
+	resources   int
+}
 
-func (s size) plus(other size) size { return size{s.all + other.all, s.leases + other.leases} }
+func (s size) plus(other size) size {
+	return size{s.all + other.all, s.leases + other.leases, s.resources + other.resources}
+}
 
 // isGrowth reports whether a change needs room in a quota. A lease that becomes permanent does, since it may have come from the reserve.
 func (s size) isGrowth() bool { return s.all > 0 || s.all > s.leases }
 
-// Usage has the size of the resources of each kind, by its name in lower case. The zero value is empty.
+// Usage has the size and the number of the resources of each kind, by its name in lower case. The zero value is empty.
 type Usage struct {
 	total  int
 	byKind map[string]size
@@ -61,7 +66,7 @@ func (u Usage) Clone() Usage { return Usage{u.total, maps.Clone(u.byKind)} }
 // with a value of the same size never grows.
 func (u *Usage) count(kind string, content int, expires bool, sign int) {
 	bytes := resourceOverhead + content
-	s := size{all: sign * bytes}
+	s := size{all: sign * bytes, resources: sign}
 	if expires && bytes <= maxLeaseBytes {
 		s.leases = s.all
 	}
@@ -118,3 +123,14 @@ func (u Usage) IsEmpty() bool { return len(u.byKind) == 0 }
 
 // Bytes returns the size of all resources.
 func (u Usage) Bytes() uint64 { return unsigned(u.total) }
+
+// CountAll returns the number of all resources.
+func (u Usage) CountAll() (n int) {
+	for _, s := range u.byKind {
+		n += s.resources
+	}
+	return n
+}
+
+// Count returns the number of resources of a kind, whose name must be in lower case.
+func (u Usage) Count(kind string) int { return u.byKind[kind].resources }

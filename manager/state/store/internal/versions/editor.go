@@ -20,7 +20,8 @@ func (s *Set) Editor() Editor { return Editor{Set: *s} }
 
 func (e *Editor) edit() *Set {
 	if !e.copied {
-		e.byKey, e.used, e.copied = e.byKey.Copy(), maps.Clone(e.used), true
+		e.lists, e.byKey, e.used = e.lists.Copy(), e.byKey.Copy(), maps.Clone(e.used)
+		e.copied = true
 	}
 	return &e.Set
 }
@@ -28,12 +29,16 @@ func (e *Editor) edit() *Set {
 // Follow keeps what a revision replaces or removes. t is its transaction.
 func (e *Editor) Follow(revision *changelog.Entry, t *holdfast.Transaction, limits *holdfast.VersionLimits) {
 	for i, c := range revision.Changes {
-		e.keep(c, t, t.Changes[i].Purge, limits)
+		most := limits.GetPerObject()
+		if own := t.Changes[i].MaxVersions; own > 0 {
+			most = min(most, own)
+		}
+		e.keep(c, t, t.Changes[i].Purge, most)
 	}
 }
 
-// keep keeps what a change replaces or removes. With purge, it forgets all versions of the object instead.
-func (e *Editor) keep(c changelog.Change, t *holdfast.Transaction, purge bool, limits *holdfast.VersionLimits) {
+// keep keeps what a change replaces or removes, among at most most versions of the object. With purge, it forgets them all instead.
+func (e *Editor) keep(c changelog.Change, t *holdfast.Transaction, purge bool, most uint64) {
 	if c.Table.Kind.Passing || !c.Old.Exists() {
 		return
 	}
@@ -50,21 +55,18 @@ func (e *Editor) keep(c changelog.Change, t *holdfast.Transaction, purge bool, l
 		v.Removal = &holdfast.Removal{At: t.At, Actor: t.Caller, Message: t.Message}
 	}
 	e.edit().Add(v)
-	count := uint64(0)
-	for range e.from(versionsOf(kind, id)) {
-		count++
-	}
-	for ; count > limits.GetPerObject(); count-- {
-		e.drop(e.first(versionsOf(kind, id)))
+	e.trimObject(kind, id, most)
+}
+
+// trimObject drops the oldest versions of an object that has more than most.
+func (e *Editor) trimObject(kind holdfast.Kind, id string, most uint64) {
+	for list := e.listOf(kind, id); uint64(len(list)) > most; list = list[1:] {
+		e.edit().drop(list[0])
 	}
 }
 
 // forget drops all versions of an object.
-func (e *Editor) forget(kind holdfast.Kind, id string) {
-	for v := e.first(versionsOf(kind, id)); v != nil; v = e.first(versionsOf(kind, id)) {
-		e.edit().drop(v)
-	}
-}
+func (e *Editor) forget(kind holdfast.Kind, id string) { e.trimObject(kind, id, 0) }
 
 // Trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
 // whether there is an object now. isPerKind says whether each kind has the limit for itself.

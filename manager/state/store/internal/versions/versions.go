@@ -1,8 +1,10 @@
 package versions
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/tidwall/btree"
@@ -13,9 +15,12 @@ import (
 // Set has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
 // part of the root, apart from the change log: changes of a status add nothing, and displace nothing.
 //
-// Each version is there under two or three keys: by its object and number, by its budget and age and, if the object was removed, by
-// the age of the removal.
+// Each version is in the list of its object. It is also under a key that orders it by its budget and age and, if the object was removed,
+// under one for the age of the removal.
 type Set struct {
+	// lists has the versions of each object, oldest first. A list never changes. A key for each version would make this tree a hundred
+	// times as large, and every update copies a path of it.
+	lists *btree.Map[string, []*holdfast.StoredVersion]
 	byKey *btree.Map[string, kept]
 	count int
 	bytes int
@@ -28,7 +33,6 @@ type kept struct{ *holdfast.StoredVersion }
 
 // The first byte of a key says what the keys are ordered by.
 const (
-	byObject  = "o"
 	byAge     = "a"
 	byRemoval = "r"
 )
@@ -36,20 +40,22 @@ const (
 // New returns a set without versions.
 func New() Set {
 	const degree = 16 // as for indexes
-	return Set{byKey: btree.NewMap[string, kept](degree), used: map[budget]int{}}
+	return Set{
+		lists: btree.NewMap[string, []*holdfast.StoredVersion](degree), byKey: btree.NewMap[string, kept](degree), used: map[budget]int{},
+	}
 }
 
 // ordered returns a number as text that sorts like the number.
 func ordered(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }
 
-// versionsIn returns the beginning of the keys for the versions of a kind's objects.
-func versionsIn(kind holdfast.Kind) string { return byObject + ordered(uint64(kind)) } //nolint:gosec // kinds are positive
+// versionsIn returns the beginning of the keys for the lists of a kind's objects.
+func versionsIn(kind holdfast.Kind) string { return ordered(uint64(kind)) } //nolint:gosec // kinds are positive
 
-// versionsOf returns the beginning of the keys for the versions of an object.
+// versionsOf returns the key for the list of an object.
 func versionsOf(kind holdfast.Kind, id string) string { return versionsIn(kind) + id + "\x00" }
 
 func keysOf(v *holdfast.StoredVersion, b budget) []string {
-	keys := []string{Key(v), b.keys() + ageOf(v)}
+	keys := []string{b.keys() + ageOf(v)}
 	if v.Removal != nil {
 		keys = append(keys, removalOf(v))
 	}
@@ -70,6 +76,8 @@ func Key(v *holdfast.StoredVersion) string {
 
 // Add adds a version. A set that readers can see must be changed through an editor instead.
 func (s *Set) Add(v *holdfast.StoredVersion) {
+	s.splice(v, v)
+
 	b, size := budgetOf(v), v.Size()
 	for _, key := range keysOf(v, b) {
 		s.byKey.Set(key, kept{v})
@@ -79,6 +87,8 @@ func (s *Set) Add(v *holdfast.StoredVersion) {
 }
 
 func (s *Set) drop(v *holdfast.StoredVersion) {
+	s.splice(v)
+
 	b, size := budgetOf(v), v.Size()
 	for _, key := range keysOf(v, b) {
 		s.byKey.Delete(key)
@@ -90,47 +100,83 @@ func (s *Set) drop(v *holdfast.StoredVersion) {
 	}
 }
 
-// from yields the versions whose keys begin with a prefix, in order.
-func (s *Set) from(prefix string) iter.Seq[*holdfast.StoredVersion] {
+// splice gives an object a new list, which has other versions, or none, in the place of a version's number.
+func (s *Set) splice(place *holdfast.StoredVersion, with ...*holdfast.StoredVersion) {
+	key := versionsOf(place.Kind, place.ID)
+	list, _ := s.lists.Get(key)
+	at, found := slices.BinarySearchFunc(list, place.Number, func(v *holdfast.StoredVersion, number uint64) int {
+		return cmp.Compare(v.Number, number)
+	})
+	rest := list[at:]
+	if found {
+		rest = rest[1:]
+	}
+
+	list = slices.Concat(list[:at], with, rest)
+	if len(list) == 0 {
+		s.lists.Delete(key)
+		return
+	}
+	s.lists.Set(key, list)
+}
+
+// listOf returns the versions of an object, oldest first. The result must not be changed.
+func (s *Set) listOf(kind holdfast.Kind, id string) []*holdfast.StoredVersion {
+	list, _ := s.lists.Get(versionsOf(kind, id))
+	return list
+}
+
+// listed yields the versions in the lists whose keys begin with a prefix, in order.
+func (s *Set) listed(prefix string) iter.Seq[*holdfast.StoredVersion] {
 	return func(yield func(*holdfast.StoredVersion) bool) {
-		s.byKey.Ascend(prefix, func(key string, v kept) bool { return strings.HasPrefix(key, prefix) && yield(v.StoredVersion) })
+		s.lists.Ascend(prefix, func(key string, list []*holdfast.StoredVersion) bool {
+			if !strings.HasPrefix(key, prefix) {
+				return false
+			}
+			for _, v := range list {
+				if !yield(v) {
+					return false
+				}
+			}
+			return true
+		})
 	}
 }
 
-// first returns the first version of from, or nil.
-func (s *Set) first(prefix string) *holdfast.StoredVersion {
-	for v := range s.from(prefix) {
-		return v
-	}
-	return nil
-}
-
-// Last returns the newest version of an object, or nil.
-func (s *Set) Last(kind holdfast.Kind, id string) (last *holdfast.StoredVersion) {
-	prefix := versionsOf(kind, id)
-	s.byKey.Descend(prefix+ordered(1<<64-1), func(key string, v kept) bool {
+// first returns the first version whose key begins with a prefix, or nil.
+func (s *Set) first(prefix string) (first *holdfast.StoredVersion) {
+	s.byKey.Ascend(prefix, func(key string, v kept) bool {
 		if strings.HasPrefix(key, prefix) {
-			last = v.StoredVersion
+			first = v.StoredVersion
 		}
 		return false
 	})
-	return last
+	return first
+}
+
+// Last returns the newest version of an object, or nil.
+func (s *Set) Last(kind holdfast.Kind, id string) *holdfast.StoredVersion {
+	list := s.listOf(kind, id)
+	if len(list) == 0 {
+		return nil
+	}
+	return list[len(list)-1]
 }
 
 // OldestRemoval returns the version that the earliest removal has ended, or nil.
 func (s *Set) OldestRemoval() *holdfast.StoredVersion { return s.first(byRemoval) }
 
 // All yields all versions, in the order of their keys.
-func (s *Set) All() iter.Seq[*holdfast.StoredVersion] { return s.from(byObject) }
+func (s *Set) All() iter.Seq[*holdfast.StoredVersion] { return s.listed("") }
 
 // OfKind yields the versions of a kind's objects, by ID and number.
 func (s *Set) OfKind(kind holdfast.Kind) iter.Seq[*holdfast.StoredVersion] {
-	return s.from(versionsIn(kind))
+	return s.listed(versionsIn(kind))
 }
 
 // OfObject yields the versions of an object, oldest first.
 func (s *Set) OfObject(kind holdfast.Kind, id string) iter.Seq[*holdfast.StoredVersion] {
-	return s.from(versionsOf(kind, id))
+	return slices.Values(s.listOf(kind, id))
 }
 
 // Count returns the number of versions.
