@@ -35,7 +35,8 @@ const (
 // call is the state of one call and its attempts. Only the goroutine that makes the call uses it.
 type call struct {
 	c         *Client
-	request   any // nil for a stream
+	request   any  // nil for a stream
+	isStream  bool // each attempt lasts as long as its stream
 	write     bool
 	requestID string
 	fixedID   bool // requestID was set by the caller
@@ -152,6 +153,11 @@ func (l *call) tryWithNewestCertificate(
 
 // tryUntilSilent is try. An impatient call ends the attempt if the manager falls silent, and makes later calls begin at the next one.
 func (l *call) tryUntilSilent(ctx context.Context, e *endpoint, do func(context.Context, *endpoint) error) (sent bool, err error) {
+	if l.isStream {
+		lane, release := e.lanes.take()
+		defer release()
+		e = lane
+	}
 	if !l.impatient {
 		return l.try(ctx, e, do)
 	}
@@ -193,6 +199,9 @@ func (l *call) try(ctx context.Context, e *endpoint, do func(context.Context, *e
 func (l *call) withHeaders(ctx context.Context) context.Context {
 	if l.write {
 		ctx = metadata.AppendToOutgoingContext(ctx, wire.RequestID, l.requestID, wire.Format, strconv.Itoa(wire.KnownFormat))
+	}
+	if l.write && l.uncertain {
+		ctx = metadata.AppendToOutgoingContext(ctx, wire.Retry, "true")
 	}
 	return l.c.expecting(ctx)
 }

@@ -111,8 +111,10 @@ func (c *certificate) credentials() credentials.TransportCredentials {
 // resolverFor returns a resolver that makes gRPC connect to an address again whenever the certificate is replaced. gRPC then lets the calls
 // on the old connection finish.
 func (c *certificate) resolverFor(address string) resolver.Builder {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	r := manual.NewBuilderWithScheme("passthrough")
-	r.InitialState(connectionTo(address, 0))
+	r.InitialState(connectionTo(address, c.replacements.Load()))
 	c.resolvers[r] = address
 	return r
 }

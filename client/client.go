@@ -25,7 +25,7 @@
 // earlier, after Options.ConnectWait. A Client is safe for concurrent use. It starts goroutines only while calls are in progress.
 //
 // Writes that are made at the same time are sent together, which costs the managers and the client a fraction of the work. Each
-// still has its own outcome, and is done once.
+// still has its own outcome, and is done once. Concurrent calls of Objects.Read with a single get share a call in the same way.
 package client
 
 import (
@@ -38,7 +38,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
@@ -108,7 +107,8 @@ type Client struct {
 	cluster     atomic.Pointer[string] // ID of the cluster, from the first reply
 	asked       atomic.Bool            // a manager was asked for its revision
 	closed      atomic.Bool
-	// unconfirmed has the fields that are newer than the cluster's format was when the client last learned it.
+	format      atomic.Uint32 // of the cluster, when the client last learned it
+	// unconfirmed has the fields that are newer than that format.
 	unconfirmed atomic.Pointer[clusterformat.Fields]
 }
 
@@ -122,14 +122,14 @@ func New(opts Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	opts.Endpoints = slices.Clone(opts.Endpoints)
 	c := &Client{opts: opts, certificate: certificate}
-	c.unconfirmed.Store(new(clusterformat.NewerThan(1)))
-	for _, name := range opts.Endpoints {
-		e, err := newEndpoint(name, certificate, opts.Dial)
+	c.sawFormat(1)
+	for i := range opts.Endpoints {
+		e, err := c.newEndpoint(i)
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
-		e.writes.client, e.writes.conn = c, e.conn
 		c.endpoints = append(c.endpoints, e)
 	}
 	return c, nil
@@ -140,10 +140,7 @@ func (c *Client) Close() error {
 	c.closed.Store(true)
 	var errs []error
 	for _, e := range c.endpoints {
-		// Close may be called twice, but grpc.ClientConn.Close fails the second time.
-		if e.conn.GetState() != connectivity.Shutdown {
-			errs = append(errs, e.conn.Close())
-		}
+		errs = append(errs, e.lanes.close())
 	}
 	return errors.Join(errs...)
 }
@@ -214,7 +211,7 @@ func (c *Client) readTrailer(trailer metadata.MD) error {
 	}
 	for _, v := range trailer.Get(wire.ClusterFormat) { // it saves the search of each write for fields that the format may lack
 		if format, err := strconv.ParseUint(v, 10, 32); err == nil && c.cluster.Load() == nil {
-			c.unconfirmed.Store(new(clusterformat.NewerThan(uint32(format))))
+			c.sawFormat(uint32(format))
 		}
 	}
 	for _, id := range trailer.Get(wire.Cluster) {
@@ -256,11 +253,10 @@ func (c *Client) expecting(ctx context.Context) context.Context {
 }
 
 // prefer makes e the endpoint that calls try first.
-func (c *Client) prefer(e *endpoint) { c.preferred.Store(int64(slices.Index(c.endpoints, e))) }
+func (c *Client) prefer(e *endpoint) { c.preferred.Store(int64(e.position)) }
 
 // avoid makes calls try the endpoint after e first. A manager that hangs keeps its connection for 15 seconds, and they would all wait
 // there.
 func (c *Client) avoid(e *endpoint) {
-	i := slices.Index(c.endpoints, e)
-	c.preferred.CompareAndSwap(int64(i), int64((i+1)%len(c.endpoints)))
+	c.preferred.CompareAndSwap(int64(e.position), int64((e.position+1)%len(c.endpoints)))
 }

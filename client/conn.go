@@ -37,73 +37,51 @@ func (c conn) Invoke(ctx context.Context, method string, args, reply any, opts .
 		if r, ok := reply.(interface{ Reset() }); ok {
 			r.Reset() // a failed attempt may have left fields set
 		}
-		// A retry is always sent alone: the write may be the reason why the managers were lost that had it.
-		alone := func() error {
-			var trailer metadata.MD
-			err := e.conn.Invoke(call.withHeaders(ctx), method, args, reply, append(opts[:len(opts):len(opts)], grpc.Trailer(&trailer))...)
-			if other := c.c.readTrailer(trailer); err == nil {
-				err = other
-			}
-			return err
-		}
-		into, ok := reply.(unmarshaler)
-		if !ok || slices.ContainsFunc(opts, matters) || !call.write || !wire.SentTogether(method) || call.failures > 0 {
+		alone := func() error { return c.c.invoke(call.withHeaders(ctx), e.conn, method, args, reply, opts...) }
+		// A retry is always sent alone: the request may be the reason why the managers were lost that had it.
+		if call.failures > 0 || slices.ContainsFunc(opts, matters) {
 			return alone()
 		}
-		if method == api.Control_UpdateCluster_FullMethodName { // only a call of its own waits until engines have a new unlock key
-			return alone()
-		}
-		writes := &e.writes
-		if sender := wire.SenderOf(ctx); sender != nil {
-			writes = e.senders.enter(sender, writes)
-			defer e.senders.leave(sender)
-		}
-		if writes.first() {
-			defer writes.land(1)
-			return alone()
-		}
-		if w := call.gathered(ctx, method, args, writes.headers); w != nil {
-			return writes.do(ctx, w, into, alone)
-		}
-		return alone()
+		return e.gather(ctx, call, method, reply, alone)
 	})
+}
+
+// gather makes the first attempt of a call, together with other calls if it can. alone makes it in a call of its own.
+func (e *endpoint) gather(ctx context.Context, l *call, method string, reply any, alone func() error) error {
+	read, isRead := l.request.(*holdfast.ReadRequest)
+	if results, ok := reply.(*holdfast.ReadResponse); ok && isRead && method == holdfast.Objects_Read_FullMethodName {
+		return e.read(ctx, read, results, alone)
+	}
+
+	into, ok := reply.(unmarshaler)
+	if !ok || !l.write || !wire.SentTogether(method) {
+		return alone()
+	}
+	if method == api.Control_UpdateCluster_FullMethodName { // only a call of its own waits until engines have a new unlock key
+		return alone()
+	}
+	writes := e.writes
+	if sender := wire.SenderOf(ctx); sender != nil {
+		writes = e.senders.enter(sender, writes)
+		defer e.senders.leave(sender)
+	}
+	return writes.do(ctx, l, method, into, alone)
+}
+
+// invoke makes one unary call on a connection, and reads the trailer of the reply.
+func (c *Client) invoke(ctx context.Context, on *grpc.ClientConn, method string, args, reply any, opts ...grpc.CallOption) error {
+	var trailer metadata.MD
+	err := on.Invoke(ctx, method, args, reply, append(slices.Clip(opts), grpc.Trailer(&trailer))...)
+	if other := c.readTrailer(trailer); err == nil {
+		err = other
+	}
+	return err
 }
 
 // matters reports whether an option changes a call. Generated clients always pass StaticMethod, which does not.
 func matters(o grpc.CallOption) bool {
 	_, static := o.(grpc.StaticMethodCallOption)
 	return !static
-}
-
-type unmarshaler interface{ Unmarshal(data []byte) error }
-
-// gathered returns the call as a write that is sent with others, or nil if it is too large or has other headers. shared are those
-// that the call of all writes has.
-func (l *call) gathered(ctx context.Context, method string, args any, shared metadata.MD) *write {
-	request, ok := args.(interface {
-		Size() int
-		Marshal() ([]byte, error)
-	})
-	if !ok || request.Size() > largeWrite {
-		return nil
-	}
-	w := &write{Write: holdfast.Write{Method: method, RequestID: l.requestID, Format: wire.KnownFormat}}
-	headers, _ := metadata.FromOutgoingContext(ctx)
-	for key, values := range headers {
-		if common, ok := shared[key]; ok && slices.Equal(values, common) {
-			continue
-		}
-		if key != wire.Message || len(values) != 1 {
-			return nil
-		}
-		w.Message = values[0]
-	}
-	data, err := request.Marshal()
-	if err != nil {
-		return nil // the call on its own returns the error
-	}
-	w.Request = data
-	return w
 }
 
 // NewStream opens a stream at the first endpoint that can be reached. It does not reopen a
@@ -115,7 +93,11 @@ func (c conn) NewStream(
 	call := newCall(c.c, isWrite(method), RequestID(ctx))
 	err := call.run(ctx, func(ctx context.Context, e *endpoint) error {
 		var err error
-		s, err = e.conn.NewStream(call.withHeaders(ctx), desc, method, opts...)
+		lane, release := e.lanes.take()
+		s, err = lane.conn.NewStream(call.withHeaders(ctx), desc, method, append(slices.Clip(opts), grpc.OnFinish(func(error) { release() }))...)
+		if err != nil {
+			release()
+		}
 		return err
 	})
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/connection"
+	"holdfast/internal/rpc/wire"
 )
 
 const (
@@ -32,17 +33,36 @@ const (
 	maxDialBackoff = 200 * time.Millisecond
 )
 
-// endpoint is the address of a manager, and the connection to it.
+// endpoint is the address of a manager, and a connection to it.
 type endpoint struct {
-	name string
-	conn *grpc.ClientConn
+	name     string
+	position int // in Options.Endpoints
+	conn     *grpc.ClientConn
+	silence  *silence
 
-	writes  gatherer
+	// The following fields are empty in the endpoints of further lanes, which carry only streams.
+	lanes   lanes
+	writes  *writes
 	senders senders
-	silence *silence
+	gets    map[wire.Mode]*gets
 }
 
-func newEndpoint(name string, certificate *certificate, dial func(context.Context, string) (net.Conn, error)) (*endpoint, error) {
+// newEndpoint returns the endpoint at a position in the options.
+func (c *Client) newEndpoint(position int) (*endpoint, error) {
+	e, err := c.newLane(position)
+	if err != nil {
+		return nil, err
+	}
+	e.lanes.all = []*lane{{endpoint: e}}
+	e.lanes.open = func() (*endpoint, error) { return c.newLane(position) }
+	e.writes = newWrites(c, e.conn, nil)
+	e.gets = map[wire.Mode]*gets{wire.Linearizable: newGets(c, e.conn, wire.Linearizable), wire.Min: newGets(c, e.conn, wire.Min)}
+	return e, nil
+}
+
+// newLane returns an endpoint that has nothing but its connection.
+func (c *Client) newLane(position int) (*endpoint, error) {
+	name, certificate := c.opts.Endpoints[position], c.certificate
 	if err := checkEndpoint(name); err != nil {
 		return nil, err
 	}
@@ -55,9 +75,9 @@ func newEndpoint(name string, certificate *certificate, dial func(context.Contex
 		return nil, errkind.Field("certificate", "is required to connect to %s", name).
 			WithHint("create a certificate on a manager: ctl cluster client-cert NAME")
 	}
-	e := &endpoint{name: name, silence: &silence{}}
+	e := &endpoint{name: name, position: position, silence: &silence{}}
 	conn, err := connection.New("passthrough:///"+name, listening{creds, e.silence}, maxDialBackoff, append(connection.StaticWindows(),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dial(ctx, name) }),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return c.opts.Dial(ctx, name) }),
 		grpc.WithResolvers(certificate.resolverFor(name)),
 		grpc.WithAuthority(authority),
 		grpc.WithDisableRetry(), // the client retries itself, with a request ID

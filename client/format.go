@@ -24,6 +24,14 @@ func (c *Client) CheckResourceFormat(ctx context.Context) error {
 	return clusterformat.Refusal("resources with JSON values", resourceFormat, format)
 }
 
+// Format returns the cluster's format as the client has last learned it, or 1 before the first reply. The cluster may have raised it since.
+func (c *Client) Format() uint32 { return c.format.Load() }
+
+func (c *Client) sawFormat(format uint32) {
+	c.format.Store(format)
+	c.unconfirmed.Store(new(clusterformat.NewerThan(format)))
+}
+
 // readFormat asks for the cluster's format, and remembers which fields it lacks.
 func (c *Client) readFormat(ctx context.Context) (uint32, error) {
 	for o, err := range c.List(ctx, holdfast.Kind_KIND_CLUSTER, holdfast.Selector{}) {
@@ -31,7 +39,7 @@ func (c *Client) readFormat(ctx context.Context) (uint32, error) {
 			return 0, err
 		}
 		format := max(1, o.GetCluster().GetFormat())
-		c.unconfirmed.Store(new(clusterformat.NewerThan(format)))
+		c.sawFormat(format)
 		return format, nil
 	}
 	return clusterformat.Newest, nil // a store without a cluster object has no earlier managers to wait for

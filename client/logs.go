@@ -28,6 +28,7 @@ func (c *Client) ReadLogs(ctx context.Context, q *api.SubscribeLogsRequest) iter
 			r.options = &api.LogSubscriptionOptions{}
 		}
 		r.call.onRetry = r.lost
+		r.call.isStream = true
 		if err := r.call.run(ctx, r.run); err != nil && !r.stopped {
 			yield(nil, r.finalError(ctx, err))
 		}

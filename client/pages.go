@@ -140,7 +140,7 @@ func (c *Client) List(
 func (c *Client) Find(ctx context.Context, r *holdfast.ListRequest) iter.Seq2[*holdfast.Object, error] {
 	return Pages(ctx, objectID, func(ctx context.Context, token string) (Page[*holdfast.Object], error) {
 		page := r.Copy()
-		page.Limit, page.Continue = pageSize, token
+		page.Limit, page.Continue, page.SkipCount = pageSize, token, true
 		r, err := c.Objects().List(ctx, page)
 		return Page[*holdfast.Object]{r.GetObjects(), r.GetContinue()}, err
 	})

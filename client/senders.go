@@ -13,12 +13,12 @@ type senders struct {
 }
 
 type sending struct {
-	gatherer
-	writes int // in progress; guarded by senders.mu
+	*writes
+	count int // in progress; guarded by senders.mu
 }
 
 // enter returns the gatherer of a sender, which uses the same connection as the client's own. Call leave when the write has ended.
-func (s *senders) enter(sender *wire.Sender, own *gatherer) *gatherer {
+func (s *senders) enter(sender *wire.Sender, own *writes) *writes {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.active == nil {
@@ -26,19 +26,19 @@ func (s *senders) enter(sender *wire.Sender, own *gatherer) *gatherer {
 	}
 	a := s.active[sender.Key]
 	if a == nil {
-		a = &sending{gatherer: gatherer{client: own.client, conn: own.conn, headers: sender.Headers}}
+		a = &sending{writes: newWrites(own.client, own.conn, sender.Headers)}
 		s.active[sender.Key] = a
 	}
-	a.writes++
-	return &a.gatherer
+	a.count++
+	return a.writes
 }
 
 func (s *senders) leave(sender *wire.Sender) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	a := s.active[sender.Key]
-	a.writes--
-	if a.writes == 0 {
+	a.count--
+	if a.count == 0 {
 		delete(s.active, sender.Key)
 	}
 }

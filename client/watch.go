@@ -119,15 +119,16 @@ type Event struct {
 // (errkind.Canceled or errkind.DeadlineReached) or when a manager refuses it. errkind.OutOfRange
 // means that changes it has not seen yet were compacted; the error's Now is the floor.
 //
-// A slow loop makes the manager wait; no events are dropped. Leaving the loop ends the watch.
-// Each loop over the sequence is a new watch.
+// A slow loop makes the manager wait; no events are dropped, and no other watch is delayed. Leaving the loop ends the watch.
+// Each loop over the sequence is a new watch. The client opens another connection for every 500 watches.
 func (c *Client) Watch(ctx context.Context, opts WatchOptions) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		w := &watcher{
 			c: c, opts: opts, yield: yield, position: opts.Start.position(),
 			call: newCall(c, false, ""), scope: newWatchScope(c.certificate, opts),
 		}
-		w.call.onRetry, w.call.impatient = w.streamLost, true
+		w.call.onRetry = w.streamLost
+		w.call.isStream, w.call.impatient = true, true
 		w.call.awaitsCertificate = opts.AwaitCertificate && c.certificate.file != ""
 		if err := w.call.run(ctx, w.run); err != nil {
 			yield(Event{}, w.finalError(ctx, err))

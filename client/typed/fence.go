@@ -19,6 +19,7 @@ func Fences(ctx context.Context) []*holdfast.Precondition { return fencesIn(ctx)
 // fence is the item that stands for a session or a leadership. As an error, it says that the session or leadership has ended.
 type fence struct {
 	id      string
+	item    key
 	created uint64 // revision
 	// version is the revision that the item of a leadership must keep. It is 0 for a session, whose item may change.
 	version uint64

@@ -2,7 +2,6 @@ package typed
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -200,20 +199,8 @@ func (c codec[T]) encodeStatus(value *T) (status *types.Any, err error) {
 	return status, err
 }
 
-// replace returns a stored resource with the content of a new one. If T has no status, the stored status belongs to others, and stays.
-// So do the owner and the finalizers, unless the new resource has some.
-func (c codec[T]) replace(stored, with *api.Resource) *api.Resource {
-	next := *stored
-	next.Annotations.Labels, next.TTL, next.SessionID, next.Payload = with.Annotations.Labels, with.TTL, with.SessionID, with.Payload
-	next.Owner = cmp.Or(with.Owner, stored.Owner)
-	if len(with.Finalizers) > 0 {
-		next.Finalizers = with.Finalizers
-	}
-	if c.status != nil {
-		next.Status = with.Status
-	}
-	return &next
-}
+// keepsStatus reports whether replacing an item keeps the stored status. If T has no status, that belongs to others.
+func (c codec[T]) keepsStatus() bool { return c.status == nil }
 
 func timeOf(t *types.Timestamp) time.Time {
 	if t == nil {

@@ -108,7 +108,7 @@ func (l *lease) untouchedSince(revision uint64) *holdfast.Precondition {
 
 // note makes the fence for the stored item.
 func (l *lease) note(stored *api.Resource) {
-	l.fence = fence{id: stored.ID, created: stored.Meta.CreatedVersion.Index}
+	l.fence = fence{id: stored.ID, item: keyFor(l.item), created: stored.Meta.CreatedVersion.Index}
 	if l.isLeadership {
 		l.fence.version = l.fence.created
 	}

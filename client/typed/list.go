@@ -115,7 +115,9 @@ func countFrom(list *holdfast.ListRequest, name string) *holdfast.ReadOperation 
 
 // request returns a list as a request, whose Limit is that of the whole list.
 func (t *Table[T]) request(selector string, bounds []Bound) *holdfast.ListRequest {
-	request := &holdfast.ListRequest{Kind: resources, Selector: t.selector(selector), Sort: holdfast.Sort_SORT_NAME, Limit: noLimit}
+	request := &holdfast.ListRequest{
+		Kind: resources, Selector: t.selector(selector), Sort: holdfast.Sort_SORT_NAME, Limit: noLimit, SkipCount: true,
+	}
 	for _, bound := range bounds {
 		bound(request)
 	}

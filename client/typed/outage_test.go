@@ -5,7 +5,9 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"path"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/encoding/codec"
 	"holdfast/internal/rpc/connection"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager"
 )
 
@@ -33,6 +36,9 @@ type detour struct {
 	holds  int   // how many of the next transactions are held back
 	answer error // to those; nil means none
 	held   []func()
+	calls  []string // the names of the methods, without their services
+	// lagsAt is the revision that reads with a minimum show, as on a follower that has got no further. It is 0 if they show the newest.
+	lagsAt uint64
 }
 
 func (f *fixture) detour() *detour {
@@ -64,6 +70,10 @@ func (d *detour) handle(_ any, stream grpc.ServerStream) error {
 		return d.manager.Invoke(metadata.NewOutgoingContext(context.Background(), headers), method, request, &reply, grpc.Trailer(&trailer))
 	}
 	d.mu.Lock()
+	d.calls = append(d.calls, path.Base(method))
+	if d.lagsAt != 0 && strings.HasPrefix(wire.Incoming(stream.Context(), wire.Read), "min=") {
+		headers.Set(wire.Read, wire.Freshness{Mode: wire.At, Revision: d.lagsAt}.String())
+	}
 	isHeld, answer := method == holdfast.Objects_Txn_FullMethodName && d.holds > 0, d.answer
 	if isHeld {
 		d.holds, d.held = d.holds-1, append(d.held, func() { _ = pass() })
@@ -88,6 +98,21 @@ func (d *detour) hold(n int, answer error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.holds, d.answer = n, answer
+}
+
+// called returns the calls since the last time.
+func (d *detour) called() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	defer func() { d.calls = nil }()
+	return strings.Join(d.calls, " ")
+}
+
+// lag makes the manager seem to apply no more changes.
+func (d *detour) lag(at uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lagsAt = at
 }
 
 func (d *detour) deliver() {

@@ -80,15 +80,16 @@ func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.held.Store(s.ID(), nil)
-	context.AfterFunc(s.ctx, func() { t.held.Delete(s.ID()) })
+	t.held.Store(keyFor(r), s.ID())
+	context.AfterFunc(s.ctx, func() { t.held.CompareAndDelete(keyFor(r), s.ID()) })
 	return s, nil
 }
 
 // checkHold fails if a write shortens or clears the time to live of an item that stands for a session of this process. The item would
 // expire before the next renewal, or would outlive the process.
 func (t *Table[T]) checkHold(ctx context.Context, stored, next *api.Resource) error {
-	_, isHeld := t.held.Load(stored.ID)
+	heldID, _ := t.held.Load(keyFor(stored))
+	isHeld := heldID == stored.ID
 	isFence := slices.ContainsFunc(fencesIn(ctx), func(f fence) bool { return f.id == stored.ID })
 	if ttl := kinds.TTL(stored); (isHeld || isFence) && kinds.TTL(next) < ttl {
 		return errkind.Field("ttl", "must be at least %v while a session holds the item", ttl).On(t.kind, stored.Annotations.Name)

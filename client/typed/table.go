@@ -19,7 +19,7 @@ const resources = holdfast.Kind_KIND_RESOURCE
 type Table[T any] struct {
 	c      *client.Client
 	claims *claims
-	held   *sync.Map         // has the IDs of the items that stand for sessions of Hold
+	held   *sync.Map         // has the ID of each item that stands for a session of Hold, by its key
 	only   holdfast.Selector // the names of a View; empty for a whole table
 	codec[T]
 
@@ -72,6 +72,13 @@ func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema s
 	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec, schemaVersion: schemaversion.Of(own)}, nil
 }
 
+// SetMaxVersions limits how many earlier versions each item of the table keeps, for all programs. Versions take most of the memory of items
+// that change often. See client.Client.SetMaxVersions.
+func (t *Table[T]) SetMaxVersions(ctx context.Context, versions uint64) error {
+	_, err := t.c.SetMaxVersions(latest(ctx), t.kind, versions)
+	return err
+}
+
 // Create adds an item. It fails with errkind.Exists if the name is taken, even by an item that is being deleted.
 func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
 	_, err := t.Insert(ctx, item)
@@ -106,34 +113,6 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 	return item, nil
 }
 
-// Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
-// fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
-//
-// Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted,
-// unless that needs the repair.
-func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
-	r, err := t.encode(item)
-	if err != nil {
-		return err
-	}
-	return t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (*api.Resource, error) {
-		if stored == nil {
-			return r, nil
-		}
-		if !kinds.IsDeleting(stored) {
-			return t.replace(stored, r), nil
-		}
-
-		// Success would promise that the item stays. But its cleanup cannot run before a repair, which Update cannot make.
-		_, undecodable := t.decode(stored)
-		if undecodable == nil {
-			return nil, errkind.New(errkind.Refused, "is being deleted, so it cannot be replaced").On(t.kind, item.Name).
-				WithHint("wait until it is gone, or change it with Update")
-		}
-		return t.replace(stored, r), nil
-	})
-}
-
 // Get returns an item. It fails with errkind.NotFound if there is none, and with errkind.Invalid if its JSON does not fit T.
 func (t *Table[T]) Get(ctx context.Context, name string) (Item[T], error) {
 	if transactionIn(ctx) != nil {
@@ -153,7 +132,7 @@ func (t *Table[T]) get(ctx context.Context, name string) (r *api.Resource, err e
 		return nil, errkind.Field("name", "is empty").On(t.kind, "")
 	}
 	if tx := transactionIn(ctx); tx != nil {
-		r, err = tx.get(ctx, t.c, keyOf(t.kind, name))
+		r, err = tx.get(ctx, t.c, keyOf(t.kind, name), toRead)
 	} else {
 		r, _, err = lookUp(ctx, t.c, keyOf(t.kind, name))
 	}
@@ -169,6 +148,8 @@ func (t *Table[T]) notFound(name string) error {
 
 // Update reads an item, lets fn change it, and writes it back. If the item has changed meanwhile, it does all of that again, until ctx
 // ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
+//
+// fn may first get an earlier state of the item. What it then does has no effect, and it runs again.
 //
 // Only what fn has changed is written, in the value and in the status. So fields that T lacks stay, and other numbers keep every digit.
 // An element of an array loses both if fn changes or moves the element, or shortens the array.
@@ -226,13 +207,15 @@ func (t *Table[T]) write(ctx context.Context, name string, by *claims, fn func(*
 // lookUp returns a resource, or nil if there is none, and the revision that was read.
 func lookUp(ctx context.Context, c *client.Client, k key) (*api.Resource, uint64, error) {
 	// Read reports the revision even if it finds nothing, which Get does not.
-	found, err := c.Objects().Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{
-		{Op: &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: resources, ResourceKind: k.kind, Name: k.name}}},
-	}})
+	found, err := c.Objects().Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{getOf(k)}})
 	if err != nil {
 		return nil, 0, withoutRequestPath(err)
 	}
 	return found.Results[0].GetGet().GetObject().GetResource(), found.Revision, nil
+}
+
+func getOf(k key) *holdfast.ReadOperation {
+	return &holdfast.ReadOperation{Op: &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: resources, ResourceKind: k.kind, Name: k.name}}}
 }
 
 // withoutRequestPath returns an error whose field is a path in an item, since callers have never seen the request.

@@ -38,6 +38,7 @@ type entry struct {
 type transaction struct {
 	c         *client.Client
 	requestID string // from client.WithRequestID, or empty
+	isFirst   bool   // no attempt came before
 
 	mu        sync.Mutex
 	revision  uint64 // that all reads show; 0 before the first one
@@ -48,6 +49,7 @@ type transaction struct {
 	nestings  []*nesting            // that have not returned yet
 	failure   error                 // why the transaction must not commit, though its function may succeed
 	compacted bool                  // a read has failed because the revision is gone
+	mayLag    bool                  // the revision may be from before the transaction began; see lagging.go
 	ended     bool
 }
 
@@ -71,7 +73,7 @@ func (tx *transaction) check(c *client.Client) error {
 }
 
 // get returns a resource as the transaction sees it, or nil.
-func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.Resource, error) {
+func (tx *transaction) get(ctx context.Context, c *client.Client, k key, why purpose) (*api.Resource, error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	if err := tx.check(c); err != nil {
@@ -81,7 +83,7 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.R
 		tx.noteUse(ctx, k)
 		return e.now, nil
 	}
-	r, err := tx.fetch(ctx, k)
+	r, err := tx.fetch(ctx, k, why)
 	if err == nil {
 		tx.items[k] = entry{read: r, now: r}
 	}
@@ -89,14 +91,13 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.R
 }
 
 // fetch reads a resource at the transaction's revision.
-func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err error) {
+func (tx *transaction) fetch(ctx context.Context, k key, why purpose) (r *api.Resource, err error) {
 	r = tx.listed[k]
 	if r != nil {
 		return r, nil
 	}
 	if tx.revision == 0 {
-		r, tx.revision, err = lookUp(latest(ctx), tx.c, k)
-		return r, err
+		return tx.fetchFirst(ctx, k, why)
 	}
 	// A read at a revision must ask the leader. Most resources have not changed since, and for those the manager's own state is enough.
 	r, revision, err := lookUp(client.ReadAtLeast(ctx, tx.revision), tx.c, k)
@@ -121,7 +122,7 @@ func (tx *transaction) modify(
 	ctx context.Context, c *client.Client, k key, by *claims, fn func(*api.Resource) (*api.Resource, error),
 ) error {
 	for range maxRewrites {
-		stored, err := tx.get(ctx, c, k)
+		stored, err := tx.get(ctx, c, k, toWrite)
 		if err != nil {
 			return err
 		}

@@ -63,6 +63,11 @@
 // TestLockIsLinearizable checks the history of a typed.Mutex with Porcupine, while leaders are killed, paused and cut off, and holders
 // stall. As a control, the history of a second lock whose holders do not fence their writes must fail the check.
 //
+// # Tables
+//
+// Two tests check the history of Get, Put, Update and Delete with Porcupine, including updates that fail or change nothing. One cuts off a
+// follower and the leader. The other pauses a follower and restores a backup, and its clients have a scope.
+//
 // # The HTTP API
 //
 // TestHTTPUnderLeaderKills reads, puts, swaps and deletes items through all managers while leaders are killed, and checks the history with

@@ -3,6 +3,9 @@ package watch
 import (
 	"context"
 	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,10 +28,10 @@ func TestManyWatchers(t *testing.T) {
 			streams := make([]*manyStream, many.streams)
 			var opening, reading errgroup.Group
 			opening.SetLimit(32)
-			conns := []*client.Client{c.Client(), c.Client()} // a manager limits the streams of a connection
+			conn := c.Client()
 			for n := range streams {
 				opening.Go(func() (err error) {
-					streams[n], err = openMany(ctx, conns[n%2], n*many.each, many.each)
+					streams[n], err = openMany(ctx, conn, n*many.each, many.each)
 					return err
 				})
 			}
@@ -39,7 +42,7 @@ func TestManyWatchers(t *testing.T) {
 				reading.Go(s.read)
 			}
 			for n := 0; n < many.streams*many.each; n += 256 {
-				changeMany(ctx, t, c.Client(), n, min(256, many.streams*many.each-n))
+				changeMany(ctx, t, conn, n, min(256, many.streams*many.each-n))
 			}
 			if err := reading.Wait(); err != nil {
 				t.Fatal(err)
@@ -132,4 +135,57 @@ func (s *manyStream) read() error {
 		}
 	}
 	return nil
+}
+
+// One client carries 5,000 watches, although a manager accepts only 1,000 calls on a connection. A loop that is stuck delays no other.
+func TestManyWatchesOfOneClient(t *testing.T) {
+	const watches = 5000
+	conn := testcluster.New(t, 1).Client()
+	ctx, cancel := context.WithCancel(testcluster.Context(t, 3*time.Minute))
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+
+	var synced, changed atomic.Int64
+	watch := func(selector holdfast.Selector, onChange func()) {
+		options := client.WatchOptions{
+			Kinds: []holdfast.Kind{holdfast.Kind_KIND_CONFIG}, Selector: selector, OnBreak: func(err error) { t.Error(err) },
+		}
+		for e, err := range conn.Watch(ctx, options) {
+			switch {
+			case e.Type == client.Synced:
+				synced.Add(1)
+			case e.Type == client.Changed:
+				onChange()
+			case ctx.Err() == nil:
+				t.Error(err)
+			}
+		}
+	}
+	await := func(what string, count *atomic.Int64, goal int64) {
+		testcluster.Wait(t, what, func(context.Context) error {
+			if n := count.Load(); n != goal {
+				return fmt.Errorf("%d of %d", n, goal)
+			}
+			return nil
+		})
+	}
+
+	watching.Go(func() { watch(holdfast.Selector{}, func() { <-ctx.Done() }) })
+	for n := range watches {
+		watching.Go(func() { watch(holdfast.Selector{NamePrefixes: []string{manyName(n) + "."}}, func() { changed.Add(1) }) })
+	}
+	await("the start of the watches", &synced, watches+1)
+
+	filler := map[string]string{"filler": strings.Repeat("x", 1000)} // together, they exceed the window of the stuck stream
+	for first := 0; first < watches; first += 250 {
+		request := &holdfast.TxnRequest{KeysOnly: true}
+		for n := first; n < first+250; n++ {
+			request.Operations = append(request.Operations, create(holdfast.Kind_KIND_CONFIG, api.Annotations{Name: manyName(n) + ".a", Labels: filler}))
+		}
+		if _, err := conn.Objects().Txn(ctx, request); err != nil {
+			t.Fatal(err)
+		}
+	}
+	await("the events", &changed, watches)
 }

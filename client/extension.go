@@ -14,8 +14,8 @@ import (
 	"holdfast/internal/model/schemaversion"
 )
 
-// schemaAttempts limits how often SetSchema starts again because another client has changed the extension.
-const schemaAttempts = 5
+// extensionAttempts limits how often a change of an extension starts again because another client has changed it.
+const extensionAttempts = 5
 
 // SetSchema gives a kind of resource a JSON Schema, and returns the kind's extension. It creates the extension if there is none. It writes
 // nothing if the kind has this schema already, so any caller may then call it. A nil schema removes the schema.
@@ -25,8 +25,13 @@ const schemaAttempts = 5
 //   - Its version, the keyword "x-holdfast-version", is lower than that of the stored schema. A missing keyword means 0.
 //   - It differs from the stored schema, and both have the same positive version.
 func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema) (e *api.Extension, err error) {
-	for range schemaAttempts {
-		e, err = c.trySchema(ctx, kind, schema)
+	return changeExtension(func() (*api.Extension, error) { return c.trySchema(ctx, kind, schema) })
+}
+
+// changeExtension repeats a change of an extension while other clients are faster.
+func changeExtension(try func() (*api.Extension, error)) (e *api.Extension, err error) {
+	for range extensionAttempts {
+		e, err = try()
 		if !errkind.Is(err, errkind.OutOfSequence) && !errkind.Is(err, errkind.Exists) {
 			break
 		}
@@ -39,22 +44,14 @@ func (c *Client) SetSchema(ctx context.Context, kind string, schema *api.Schema)
 
 func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema) (*api.Extension, error) {
 	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
-	e, object, operation := found.GetObject().GetExtension(), &holdfast.Object{}, &holdfast.Operation{}
-	request := &holdfast.TxnRequest{Operations: []*holdfast.Operation{operation}}
+	e := found.GetObject().GetExtension()
 	switch {
 	case errkind.Is(err, errkind.NotFound) && schema != nil:
 		e = &api.Extension{Annotations: api.Annotations{Name: kind}}
-		operation.Op = &holdfast.Operation_Create{Create: object}
 	case err != nil:
 		return nil, err
 	case jsonvalue.Same(schemaJSON(e.Schema), schemaJSON(schema)):
 		return e, nil
-	default:
-		operation.Op = &holdfast.Operation_Update{Update: &holdfast.Update{Object: object}}
-		// If another client has set the same schema meanwhile, the update would be refused for changing nothing.
-		request.Preconditions = []*holdfast.Precondition{
-			{Kind: holdfast.Kind_KIND_EXTENSION, ID: e.ID, Test: &holdfast.Precondition_Version{Version: e.Meta.Version.Index}},
-		}
 	}
 
 	// The managers check this too, but only from cluster format 7, and only for callers who may change the schema.
@@ -63,7 +60,21 @@ func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema)
 	}
 
 	e.Schema = schema
-	object.SetValue(e)
+	return c.storeExtension(ctx, e)
+}
+
+// storeExtension creates an extension without an ID, and updates any other.
+func (c *Client) storeExtension(ctx context.Context, e *api.Extension) (*api.Extension, error) {
+	object := &holdfast.Object{Target: &holdfast.Object_Extension{Extension: e}}
+	request := &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Create{Create: object}}}}
+	if e.ID != "" {
+		request.Operations[0].Op = &holdfast.Operation_Update{Update: &holdfast.Update{Object: object}}
+		// If another client has made the same change meanwhile, the update would be refused for changing nothing.
+		request.Preconditions = []*holdfast.Precondition{
+			{Kind: holdfast.Kind_KIND_EXTENSION, ID: e.ID, Test: &holdfast.Precondition_Version{Version: e.Meta.Version.Index}},
+		}
+	}
+
 	reply, err := c.Objects().Txn(ctx, request)
 	if err != nil {
 		return nil, err
@@ -76,4 +87,20 @@ func schemaJSON(s *api.Schema) *types.Any {
 		return nil
 	}
 	return jsonvalue.Wrap([]byte(s.JSON))
+}
+
+// SetMaxVersions limits how many earlier versions each resource of a kind keeps, and returns the kind's extension, which must exist. The
+// cluster's own limit still applies, and 0 leaves only that one. A resource loses its surplus versions at its next change.
+//
+// It needs cluster format 7. It writes nothing if the kind has this limit already, so any caller may then call it.
+func (c *Client) SetMaxVersions(ctx context.Context, kind string, versions uint64) (*api.Extension, error) {
+	return changeExtension(func() (*api.Extension, error) {
+		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+		e := found.GetObject().GetExtension()
+		if err != nil || e.MaxVersions == versions {
+			return e, err
+		}
+		e.MaxVersions = versions
+		return c.storeExtension(ctx, e)
+	})
 }
