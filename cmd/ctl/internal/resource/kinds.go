@@ -23,6 +23,8 @@ type kindSummary struct {
 	Kind      string `json:"kind"`
 	Resources uint64 `json:"resources,string"`
 	HasSchema bool   `json:"hasSchema"`
+
+	MaxVersions uint64 `json:"maxVersions,string,omitempty"`
 }
 
 func newKinds(env *command.Env) *cobra.Command {
@@ -54,7 +56,9 @@ func summarizeKinds(ctx context.Context, c *client.Client) ([]kindSummary, error
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, kindSummary{ID: e.ID, Kind: e.Annotations.Name, Resources: counted.Remaining, HasSchema: e.Schema != nil})
+		all = append(all, kindSummary{
+			ID: e.ID, Kind: e.Annotations.Name, Resources: counted.Remaining, HasSchema: e.Schema != nil, MaxVersions: e.MaxVersions,
+		})
 	}
 
 	slices.SortFunc(all, func(a, b kindSummary) int { return display.CompareNames(a.Kind, b.Kind) })
@@ -69,6 +73,12 @@ func kindsView() cli.View[kindSummary] {
 		}
 		return "no"
 	}
+	maxVersions := func(k kindSummary) string {
+		if k.MaxVersions == 0 {
+			return "default"
+		}
+		return strconv.FormatUint(k.MaxVersions, 10)
+	}
 
 	return cli.View[kindSummary]{
 		ID: func(k kindSummary) string { return k.ID }, Name: name,
@@ -76,6 +86,7 @@ func kindsView() cli.View[kindSummary] {
 			{Title: "KIND", Value: name, Fit: cli.Fit{Whole: true}},
 			{Title: "RESOURCES", Value: func(k kindSummary) string { return strconv.FormatUint(k.Resources, 10) }},
 			{Title: "SCHEMA", Value: hasSchema},
+			{Title: "MAX VERSIONS", Value: maxVersions},
 		},
 	}
 }

@@ -3,6 +3,7 @@ package gallery
 import (
 	"fmt"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,6 +24,12 @@ import (
 func TestMain(m *testing.M) {
 	lock.RunKeeper()
 	time.Local = time.UTC
+
+	// The first use of signals starts a goroutine of the runtime, which crashes the process if it belongs to the bubble of a story.
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt)
+	signal.Stop(signals)
+
 	os.Exit(m.Run())
 }
 

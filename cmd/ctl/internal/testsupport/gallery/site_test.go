@@ -239,7 +239,8 @@ func (s site) store() {
 	s.write("schema1.json", `{"required": ["color"]}`)
 	s.write("schema2.json", `{"required": ["color"], "properties": {"size": {"type": "integer"}}}`)
 	s.change(0,
-		"resource apply -f $DIR/widgets.yml", "resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json",
+		"resource apply -f $DIR/widgets.yml", "resource max-versions widget 10",
+		"resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json",
 	)
 
 	interrupt := s.meanwhile("watch widget")
