@@ -103,7 +103,7 @@ func prepare(ctx context.Context, dir string, o options) (all []contender, err e
 	all = []contender{
 		{managers(holdfast{program: o.managerd, servesHTTP: slices.Contains(o.works, "http")}), nil},
 		{func() system { return &etcd{} }, nil},
-		{managers(holdfast{program: o.managerd, controllers: true}), []string{"services", "typed"}},
+		{managers(holdfast{program: o.managerd, controllers: true}), []string{"services", "typed", "transfer"}},
 		{managers(holdfast{program: o.managerd, plain: true}), basics},
 		{func() system { return &bare{} }, basics},
 		{func() system { return &swarmkit{program: swarm} }, []string{"create", "services"}},
@@ -118,22 +118,22 @@ func prepare(ctx context.Context, dir string, o options) (all []contender, err e
 		return all, nil
 	}
 	old, err := buildRelease(ctx, o.release, dir)
-	// The last release has no HTTP API, and runs without controllers.
-	possible := slices.DeleteFunc(slices.Clone(o.works), func(name string) bool { return name == "http" || name == "services" })
+	// The last release runs without controllers and without its HTTP API, and cannot limit the versions of a kind.
+	impossible := []string{"http", "services", "one-version"}
+	possible := slices.DeleteFunc(slices.Clone(o.works), func(name string) bool { return slices.Contains(impossible, name) })
 	return append(all, contender{managers(holdfast{program: old, old: true}), possible}), err
 }
 
 func parse() (options, error) {
 	var o options
 	var chosen, systems, clients string
-	flag.IntVar(&o.rounds, "rounds", 10, "how often each system is measured; services, memory, full and strain have at most 3 rounds")
+	flag.IntVar(&o.rounds, "rounds", 10, "how often each system is measured; works that need a new cluster have at most 3 rounds")
 	flag.DurationVar(&o.time, "time", time.Second, "how long a system works in a round")
-	flag.StringVar(&chosen, "works", "create,services,put,together,transaction,get,list,watch,restart,typed,lock,http,memory",
-		"what to measure; there are also full, and strain, which must stand alone")
+	flag.StringVar(&chosen, "works", usualWorks, "what to measure; there are also full, and strain, which must stand alone")
 	flag.StringVar(&systems, "systems", "", "which of "+allSystems+" to measure (default all, or holdfast with -release)")
 	flag.StringVar(&clients, "clients", "1,64,256", "numbers of clients for create")
 	flag.IntVar(&o.objects, "objects", 20_000, "number of objects for list, get and restart, at least 10,000")
-	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of all systems, except in the works typed and memory; empty: their own")
+	flag.StringVar(&o.gogc, "gogc", "100", "GOGC of all systems, except in the works with typed values and in memory; empty: their own")
 	flag.DurationVar(&o.delay, "round-trip", 0, "time to add to each round trip between Holdfast's managers")
 	flag.StringVar(&o.out, "out", "", "`DIRECTORY` for the figures and plots")
 	flag.StringVar(&o.profiles, "profiles", "", "`DIRECTORY` for CPU profiles of the managers")
@@ -153,6 +153,9 @@ func parse() (options, error) {
 	}
 	return o, o.check()
 }
+
+const usualWorks = "create,services,unchecked,together,transaction,get,list,watch,restart," +
+	"typed,put,typed-get,transfer,long,one-version,resources,bystanders,lock,http,memory"
 
 const allSystems = "holdfast,etcd," + withControllers + "," + plainGRPC + ",bare,swarmkit"
 

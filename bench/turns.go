@@ -19,6 +19,8 @@ type work struct {
 	steps func(o options) []step
 	// anew gives each round a new cluster, for a work that cannot be repeated on the same one. It then has at most fewRounds.
 	anew bool
+	// usesDefaults leaves each system its own settings for the garbage collector, so that the figures are those that users get.
+	usesDefaults bool
 	// needsControllers leaves out the systems that do not name the work.
 	needsControllers bool
 }
@@ -39,8 +41,8 @@ func (r *results) measure(ctx context.Context, w work, all []contender, dir stri
 	all = slices.DeleteFunc(slices.Clone(all), func(c contender) bool {
 		return (c.works != nil || w.needsControllers) && !slices.Contains(c.works, w.name)
 	})
-	if w.name == "memory" || w.name == "typed" {
-		o.gogc = "" // the figure is to be the one that users get
+	if w.usesDefaults {
+		o.gogc = ""
 	}
 	if !w.anew {
 		return r.withClusters(ctx, all, dir, o, func(benches []*bench) error { return takeTurns(ctx, benches, w.steps(o), o) })

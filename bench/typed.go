@@ -2,16 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/client/v3/concurrency"
-
-	hfclient "holdfast/client"
-	"holdfast/client/typed"
 )
 
 // accounts is the number of accounts that transfers choose from, so conflicts are rare.
@@ -27,8 +20,21 @@ type account struct {
 type bank interface {
 	// open adds an account, which must not exist.
 	open(ctx context.Context, name string) error
+	// openAll adds many accounts in one transaction.
+	openAll(ctx context.Context, names []string) error
+	// put replaces an account, whatever it contains.
+	put(ctx context.Context, name string, balance int) error
+	// get reads and decodes an account. It is linearizable.
+	get(ctx context.Context, name string) error
+	// keepOneVersion limits the history of each account, if the system can.
+	keepOneVersion(ctx context.Context) error
 	// transfer reads two accounts and writes both, in a serializable transaction with retries.
 	transfer(ctx context.Context, from, to string) error
+
+	// openIn adds an account to a branch, which is both a prefix of its name and a label.
+	openIn(ctx context.Context, branch, name string) error
+	// watchBranch calls seen for each change in a branch, until ctx ends. It returns once it watches.
+	watchBranch(ctx context.Context, branch string, byLabel bool, seen func()) error
 }
 
 // banker is a client of a system that can store accounts.
@@ -62,72 +68,116 @@ func (b *bench) typedCreates(ctx context.Context, clients int) error {
 	return b.load(ctx, "typed create", clients, 1, func(ctx context.Context, _ client) error { return b.bank.open(ctx, b.fresh()) })
 }
 
+// typedPuts replaces accounts without reading them.
+func (b *bench) typedPuts(ctx context.Context, clients int) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	return b.load(ctx, "typed put", clients, 1, func(ctx context.Context, _ client) error {
+		return b.bank.put(ctx, accountName(rand.N(accounts)), int(b.created.Add(1)))
+	})
+}
+
+// typedGets reads accounts from many goroutines of one program.
+func (b *bench) typedGets(ctx context.Context) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	const clients = 64
+	return b.load(ctx, "typed get", clients, 1, func(ctx context.Context, _ client) error {
+		return b.bank.get(ctx, accountName(rand.N(accounts)))
+	})
+}
+
+// resourceTransactions creates accounts in transactions.
+func (b *bench) resourceTransactions(ctx context.Context) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	return b.load(ctx, "transaction of resources", transactionClients, perTxn, func(ctx context.Context, _ client) error {
+		names := make([]string, perTxn)
+		for i := range names {
+			names[i] = b.fresh()
+		}
+		return b.bank.openAll(ctx, names)
+	})
+}
+
 // transfers measures transactions with a type of the program's own.
 func (b *bench) transfers(ctx context.Context, clients int) error {
 	if err := b.openBank(ctx); err != nil {
 		return err
 	}
-	return b.load(ctx, "typed transfer", clients, 1, func(ctx context.Context, _ client) error {
-		from := rand.N(accounts)
-		return b.bank.transfer(ctx, accountName(from), accountName(from+1+rand.N(accounts-1)))
-	})
+	return b.load(ctx, "typed transfer", clients, 1, b.transfer)
 }
 
-type holdfastBank struct {
-	c     *hfclient.Client
-	table *typed.Table[account]
+func (b *bench) transfer(ctx context.Context, _ client) error {
+	from := rand.N(accounts)
+	return b.bank.transfer(ctx, accountName(from), accountName(from+1+rand.N(accounts-1)))
 }
 
-func (c managerClient) bank(ctx context.Context) (bank, error) {
-	table, err := typed.Open[account](ctx, c.own, "account")
-	return holdfastBank{c.own, table}, err
+// longTransfers goes on for long enough that the accounts collect versions.
+func (b *bench) longTransfers(ctx context.Context) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	return b.transferLong(ctx, "long transfer")
 }
 
-func (b holdfastBank) open(ctx context.Context, name string) error {
-	return b.table.Create(ctx, typed.Item[account]{Name: name, Value: account{Notes: filler}})
+// transfersWithOneVersion is longTransfers for a kind that keeps little of its history.
+func (b *bench) transfersWithOneVersion(ctx context.Context) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	if err := b.bank.keepOneVersion(ctx); err != nil {
+		return err
+	}
+	return b.transferLong(ctx, "long transfer, one version")
 }
 
-func (b holdfastBank) transfer(ctx context.Context, from, to string) error {
-	return typed.Atomically(ctx, b.c, func(ctx context.Context) error {
-		if err := b.table.Update(ctx, from, func(a *typed.Item[account]) error { a.Value.Balance--; return nil }); err != nil {
+func (b *bench) transferLong(ctx context.Context, work string) error {
+	const clients, turns = 64, 30
+	usual := b.time
+	defer func() { b.time = usual }()
+	b.time *= turns
+	return b.load(ctx, work, clients, 1, b.transfer)
+}
+
+func (b *bench) besidePrefixes(ctx context.Context) error {
+	return b.besideWatchers(ctx, "beside prefix watchers", false)
+}
+
+func (b *bench) besideLabels(ctx context.Context) error {
+	return b.besideWatchers(ctx, "beside label watchers", true)
+}
+
+// besideWatchers measures one writer while many watchers each wait for a branch of their own. Each write concerns one of them.
+func (b *bench) besideWatchers(ctx context.Context, work string, byLabel bool) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	branch := func(i int) string { return fmt.Sprintf("branch-%04d", i) }
+
+	var missing atomic.Int64 // events
+	for i := range watchers {
+		if err := b.bank.watchBranch(ctx, branch(i), byLabel, func() { missing.Add(-1) }); err != nil {
 			return err
 		}
-		return b.table.Update(ctx, to, func(a *typed.Item[account]) error { a.Value.Balance++; return nil })
+	}
+	err := b.load(ctx, work, 1, 1, func(ctx context.Context, _ client) error {
+		missing.Add(1)
+		return b.bank.openIn(ctx, branch(rand.N(watchers)), b.fresh())
 	})
-}
-
-type etcdBank struct{ c *clientv3.Client }
-
-func (c etcdClient) bank(context.Context) (bank, error) { return etcdBank{c.Client}, nil }
-
-func (b etcdBank) open(ctx context.Context, name string) error {
-	data, err := json.Marshal(account{Notes: filler})
 	if err != nil {
 		return err
 	}
-	r, err := b.c.Txn(ctx).If(clientv3.Compare(clientv3.CreateRevision(name), "=", 0)).Then(clientv3.OpPut(name, string(data))).Commit()
-	if err == nil && !r.Succeeded {
-		err = fmt.Errorf("%s exists", name)
-	}
-	return err
-}
 
-func (b etcdBank) transfer(ctx context.Context, from, to string) error {
-	add := func(tx concurrency.STM, name string, amount int) error {
-		var a account
-		if err := json.Unmarshal([]byte(tx.Get(name)), &a); err != nil {
-			return err
+	return wait(ctx, "the events", &output{}, func(context.Context) error {
+		if n := missing.Load(); n != 0 {
+			return fmt.Errorf("%d are missing", n)
 		}
-		a.Balance += amount
-		data, err := json.Marshal(a)
-		tx.Put(name, string(data))
-		return err
-	}
-	_, err := concurrency.NewSTM(b.c, func(tx concurrency.STM) error {
-		if err := add(tx, from, -1); err != nil {
-			return err
-		}
-		return add(tx, to, 1)
-	}, concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable))
-	return err
+		return nil
+	})
 }

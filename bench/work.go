@@ -60,7 +60,7 @@ func works() []work {
 	return []work{
 		{name: "create", steps: func(o options) []step { return forEach(o.clients, (*bench).creates) }},
 		{name: "services", steps: just(forEach([]int{1, 64}, (*bench).services)...), anew: true, needsControllers: true},
-		{name: "put", steps: just((*bench).puts)},
+		{name: "unchecked", steps: just((*bench).uncheckedCreates)},
 		{name: "together", steps: func(o options) []step { return forEach(o.clients, (*bench).together) }},
 		{name: "transaction", steps: just((*bench).transactions)},
 		{name: "get", steps: just((*bench).gets)},
@@ -68,14 +68,19 @@ func works() []work {
 		{name: "watch", steps: just((*bench).watches)},
 		{name: "full", steps: just((*bench).full), anew: true},
 		{name: "restart", steps: just((*bench).restarts)},
-		{name: "typed", steps: func(o options) []step {
-			return append(forEach(o.clients, (*bench).typedCreates), forEach([]int{1, 64}, (*bench).transfers)...)
-		}},
+		{name: "typed", steps: func(o options) []step { return forEach(o.clients, (*bench).typedCreates) }, usesDefaults: true},
+		{name: "put", steps: just(forEach([]int{1, 64}, (*bench).typedPuts)...), usesDefaults: true},
+		{name: "typed-get", steps: just((*bench).typedGets), usesDefaults: true},
+		{name: "transfer", steps: just(forEach([]int{1, 64}, (*bench).transfers)...), usesDefaults: true},
+		{name: "long", steps: just((*bench).longTransfers), usesDefaults: true, anew: true},
+		{name: "one-version", steps: just((*bench).transfersWithOneVersion), usesDefaults: true, anew: true},
+		{name: "resources", steps: just((*bench).resourceTransactions)},
+		{name: "bystanders", steps: just((*bench).besidePrefixes, (*bench).besideLabels), usesDefaults: true},
 		{name: "lock", steps: func(options) []step { return forEach([]int{2, 100}, (*bench).handOvers) }},
 		{name: "http", steps: func(options) []step {
 			return append(forEach([]int{1, 64}, (*bench).httpPuts), forEach([]int{1, 64}, (*bench).httpGets)...)
 		}},
-		{name: "memory", steps: just((*bench).memory), anew: true},
+		{name: "memory", steps: just((*bench).memory), usesDefaults: true, anew: true},
 		{name: "strain", steps: just((*bench).strain), anew: true},
 	}
 }
@@ -169,10 +174,10 @@ func (b *bench) create(ctx context.Context, c client) error {
 	return err
 }
 
-// puts compares Holdfast's creates, which are always checked, with plain writes.
-func (b *bench) puts(ctx context.Context) error {
+// uncheckedCreates compares Holdfast's creates, which are always checked, with plain writes of new keys.
+func (b *bench) uncheckedCreates(ctx context.Context) error {
 	const clients = 256
-	return b.load(ctx, "put", clients, 1, func(ctx context.Context, c client) error { return c.put(ctx, b.fresh()) })
+	return b.load(ctx, "unchecked create", clients, 1, func(ctx context.Context, c client) error { return c.put(ctx, b.fresh()) })
 }
 
 // together makes all creates through one client, as the goroutines of one program do.

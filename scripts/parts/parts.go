@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // part is a benchmark in a package below manager.
 type part struct {
 	dir, benchmark string
@@ -13,6 +15,7 @@ type row struct{ name, unit, what string }
 const (
 	perCall  = "ns/op"
 	allPages = "ms/100k"
+	aMillion = "ms/1M"
 	growth   = "growth"
 )
 
@@ -42,6 +45,14 @@ func parts() []part {
 			{".kind=widget/SORT_NAME", growth, "reading all pages of 100,000 resources of one kind, sorted by name, compared with 10,000"},
 			{".kind=rare/SORT_ID", allPages, "listing 10 resources of one kind among 100,000 others"},
 		}},
+		{"objectapi", "Growth", slices.Concat(
+			inLargeKinds("two_pages", "listing the first 2,000 items, with a write between the pages"),
+			inLargeKinds("last", "listing the last 10 items"),
+			inLargeKinds("unequal", "listing the first 10 items with `!=`"),
+			inLargeKinds("label", "listing the only 10 items with a label"),
+			inLargeKinds("count", "counting those 10 items"),
+			inLargeKinds("watch", "finding those 10 items at the start of a watch"),
+		)},
 		{"objectapi", "History", []row{
 			{"one_version", perCall, "reading the history of an object by ID, among 102,000 revisions"},
 			{"one_version_by_name", perCall, "reading the history of an object by name, which searches these revisions"},
@@ -69,4 +80,9 @@ func parts() []part {
 			{"encode/64x16384", perCall, "only encoding and encrypting 64 entries of 16 KiB"},
 		}},
 	}
+}
+
+// inLargeKinds returns the rows for a sub-benchmark of Growth.
+func inLargeKinds(name, what string) []row {
+	return []row{{name, allPages, what + ", in a kind with 100,000"}, {name, aMillion, "the same, in a kind with 1,000,000"}}
 }
