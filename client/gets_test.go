@@ -150,7 +150,8 @@ func TestGetsKeepTheirReadModes(t *testing.T) {
 		r := newReaders(t)
 		atLeast := func(revision uint64) context.Context { return client.ReadAtLeast(t.Context(), revision) }
 		r.occupy(atLeast(1))
-		all := []func() string{r.get(atLeast(43), "a"), r.get(atLeast(42), "b"), r.get(t.Context(), "c"), r.get(client.ReadAt(t.Context(), 7), "d")}
+		past := client.ReadAt(t.Context(), 7)
+		all := []func() string{r.get(atLeast(43), "a"), r.get(atLeast(42), "b"), r.get(t.Context(), "c"), r.get(past, "d")}
 		wantResults(t, all, "", "b 0", "c 0", "d 0")
 
 		var modes []string

@@ -70,8 +70,8 @@ func TestPutInOneCallMatchesATransaction(t *testing.T) {
 	ids := regexp.MustCompile(`[0-9a-z]{25}|one-|two-`)
 	describe := func(name string, err error) string {
 		w, errGet := f.Get(f.ctx, name)
-		text := fmt.Sprint(errkind.Of(err), err, errGet, w.Name, w.Labels, w.TTL, w.Value, w.Owner, w.Finalizers, w.Generation, w.DeletedAt.IsZero())
-		return ids.ReplaceAllString(text, "")
+		stored := fmt.Sprint(w.Name, w.Labels, w.TTL, w.Value, w.Owner, w.Finalizers, w.Generation, w.DeletedAt.IsZero())
+		return ids.ReplaceAllString(fmt.Sprint(errkind.Of(err), err, errGet, stored), "")
 	}
 
 	r := rand.New(rand.NewPCG(1, 2))

@@ -215,7 +215,8 @@ func lookUp(ctx context.Context, c *client.Client, k key) (*api.Resource, uint64
 }
 
 func getOf(k key) *holdfast.ReadOperation {
-	return &holdfast.ReadOperation{Op: &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: resources, ResourceKind: k.kind, Name: k.name}}}
+	get := &holdfast.GetRequest{Kind: resources, ResourceKind: k.kind, Name: k.name}
+	return &holdfast.ReadOperation{Op: &holdfast.ReadOperation_Get{Get: get}}
 }
 
 // withoutRequestPath returns an error whose field is a path in an item, since callers have never seen the request.

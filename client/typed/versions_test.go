@@ -29,7 +29,8 @@ func TestMaxVersions(t *testing.T) {
 	change := func(times int) {
 		for range times {
 			count++
-			check(t, errors.Join(f.Put(f.ctx, item{Name: "a", Value: widget{Count: count}}), others.Put(f.ctx, item{Name: "a", Value: widget{Count: count}})))
+			w := item{Name: "a", Value: widget{Count: count}}
+			check(t, errors.Join(f.Put(f.ctx, w), others.Put(f.ctx, w)))
 		}
 	}
 

@@ -18,7 +18,8 @@ import (
 func largeKind(b *testing.B, n int) *fixture {
 	f := newFixture(b)
 	f.write(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: api.ClusterSpec{ResourceQuota: &api.ResourceQuota{Bytes: 4 << 30}}})
+		spec := api.ClusterSpec{ResourceQuota: &api.ResourceQuota{Bytes: 4 << 30}}
+		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.Format, Spec: spec})
 		return err
 	})
 

@@ -80,9 +80,10 @@ func (f *fixture) allResources() []*api.Resource {
 
 // drawList returns a list of widgets, and the IDs that it must find among some resources.
 func drawList(t *rapid.T, all []*api.Resource) (r *holdfast.ListRequest, ids []string) {
+	sorts := []holdfast.Sort{holdfast.Sort_SORT_NAME, holdfast.Sort_SORT_ID, holdfast.Sort_SORT_CHANGED}
 	r = &holdfast.ListRequest{
 		Kind: resources, Selector: holdfast.Selector{Where: ".kind=widget"}, Limit: rapid.Uint32Range(0, 6).Draw(t, "limit"),
-		Sort:       rapid.SampledFrom([]holdfast.Sort{holdfast.Sort_SORT_NAME, holdfast.Sort_SORT_ID, holdfast.Sort_SORT_CHANGED}).Draw(t, "sort"),
+		Sort:       rapid.SampledFrom(sorts).Draw(t, "sort"),
 		Descending: rapid.Bool().Draw(t, "descending"), SkipCount: rapid.Bool().Draw(t, "skips"), KeysOnly: rapid.Bool().Draw(t, "keys"),
 	}
 	keep := func(holds func(*api.Resource) bool) {

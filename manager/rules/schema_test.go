@@ -224,7 +224,8 @@ func TestMaxVersionsOfAKind(t *testing.T) {
 	w.must(func(tx *store.Tx) error {
 		all, err := store.Extensions.FindAll(tx, store.All())
 		if err == nil {
-			_, err = rules.Update(tx, &api.Extension{ID: all[0].ID, Meta: all[0].Meta, Annotations: named("widget"), Schema: versioned(2, "")}, false)
+			sent := &api.Extension{ID: all[0].ID, Meta: all[0].Meta, Annotations: named("widget"), Schema: versioned(2, "")}
+			_, err = rules.Update(tx, sent, false)
 		}
 		return err
 	})

@@ -181,7 +181,8 @@ func TestManyWatchesOfOneClient(t *testing.T) {
 	for first := 0; first < watches; first += 250 {
 		request := &holdfast.TxnRequest{KeysOnly: true}
 		for n := first; n < first+250; n++ {
-			request.Operations = append(request.Operations, create(holdfast.Kind_KIND_CONFIG, api.Annotations{Name: manyName(n) + ".a", Labels: filler}))
+			config := api.Annotations{Name: manyName(n) + ".a", Labels: filler}
+			request.Operations = append(request.Operations, create(holdfast.Kind_KIND_CONFIG, config))
 		}
 		if _, err := conn.Objects().Txn(ctx, request); err != nil {
 			t.Fatal(err)

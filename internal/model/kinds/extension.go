@@ -18,7 +18,8 @@ func extension() Description[*api.Extension] {
 			case old == nil, now != nil && changesOnlySettings(old, now):
 				return nil
 			case now != nil:
-				return errkind.New(errkind.Refused, "cannot be changed").WithHint("create another extension; only the schema and max_versions can change")
+				return errkind.New(errkind.Refused, "cannot be changed").
+					WithHint("create another extension; only the schema and max_versions can change")
 			}
 			for r := range v.Having(holdfast.Kind_KIND_RESOURCE, FieldResourceKind, strings.ToLower(old.Annotations.Name)) {
 				return errkind.New(errkind.Refused, "is used by the resource %s", r.Annotated().Name).
