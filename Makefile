@@ -228,7 +228,7 @@ swarm2k: ## Run 95,000 tasks on 2,384 simulated engines, and print what that tak
 	HOLDFAST_SWARM2K="$(SWARM2K)" $(GO) test -count=1 -timeout 30m -run '^TestSwarm2K$$' -v ./test/workers | sed 's/^    |/|/'
 
 .PHONY: figures
-figures: ## As root, on an idle machine, run all benchmarks of the manual and update its figures, for about an hour.
+figures: ## As root, on an idle machine, run all benchmarks of the manual and update its figures, for about an hour and a half.
 	./scripts/figures
 	$(MAKE) --no-print-directory generate
 
@@ -248,7 +248,7 @@ bench-memory: ## Measure the memory of a small cluster after a long life, for ab
 	$(GO) test -timeout 30m -run '^$$' -bench SmallMachine -benchtime 1x ./test/workers
 
 .PHONY: bench-etcd
-bench-etcd: ## Compare the store with etcd, for about a quarter of an hour. BENCH="-works create" takes less.
+bench-etcd: ## Compare the store with etcd, for about half an hour. BENCH="-works create" takes less.
 	$(GO) -C bench run . $(BENCH)
 
 .PHONY: bench-strain

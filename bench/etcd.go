@@ -87,7 +87,7 @@ func (e *etcd) relaunch(i int) error {
 		"--listen-peer-urls", peer(i), "--initial-advertise-peer-urls", peer(i), "--initial-cluster", strings.Join(cluster, ","),
 		"--client-cert-auth", "--trusted-ca-file", root, "--cert-file", cert, "--key-file", key,
 		"--peer-client-cert-auth", "--peer-trusted-ca-file", root, "--peer-cert-file", cert, "--peer-key-file", key,
-		"--quota-backend-bytes", fmt.Sprint(8<<30), "--log-level", "error")
+		"--quota-backend-bytes", fmt.Sprint(quotaBytes), "--log-level", "error")
 	if err != nil {
 		return err
 	}

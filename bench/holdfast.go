@@ -148,6 +148,10 @@ func (h *holdfast) introduce(ctx context.Context) (token string, err error) {
 	if err != nil || len(clusters.Clusters) == 0 {
 		return "", errors.Join(err, errors.New("there is no cluster yet"))
 	}
+	if err := raiseQuota(ctx, api.NewControlClient(conn), clusters.Clusters[0]); err != nil {
+		return "", err
+	}
+
 	key, request, err := ca.NewRequest()
 	if err != nil {
 		return "", err
@@ -158,6 +162,12 @@ func (h *holdfast) introduce(ctx context.Context) (token string, err error) {
 	}
 	h.keys, h.bundle = ca.NewKeychain(time.Now), ca.Bundle{Chain: r.Certificate, Key: key, Roots: r.Roots}
 	return clusters.Clusters[0].RootCA.JoinTokens.Manager, h.keys.Replace(h.bundle)
+}
+
+func raiseQuota(ctx context.Context, control api.ControlClient, c *api.Cluster) error {
+	c.Spec.ResourceQuota = &api.ResourceQuota{Bytes: quotaBytes}
+	_, err := control.UpdateCluster(ctx, &api.UpdateClusterRequest{ClusterID: c.ID, ClusterVersion: &c.Meta.Version, Spec: &c.Spec})
+	return err
 }
 
 func dial(target string, opts ...grpc.DialOption) (*grpc.ClientConn, error) {

@@ -21,6 +21,9 @@ const (
 	watchers    = 1000
 
 	transactionClients = 16
+
+	// quotaBytes replaces the default quota of each system, which a fast machine fills within the rounds of one work.
+	quotaBytes = 8 << 30
 )
 
 // measured is the result of one work in one round.
