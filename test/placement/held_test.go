@@ -130,7 +130,8 @@ func (w *world) checkServed() {
 // isInGrace reports whether a task was told to stop, and may still take its time. Its successor must wait for it.
 func (w *world) isInGrace(t *api.Task) bool {
 	stopped, isTold := w.past.stopped[t.ID]
-	return isTold && task.Running(t) && w.now.Sub(stopped) <= grace(t)
+	// An engine learns of the stop in its next step, and reports the end in the first step after the grace period.
+	return isTold && task.Running(t) && w.now.Sub(stopped) <= busyStep+grace(t)+idleStep
 }
 
 // shouldServe reports whether nothing excuses that the current task of a slot does not run.

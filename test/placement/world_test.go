@@ -299,6 +299,12 @@ func (w *world) settle() {
 // endless is the number of revisions after which nobody need wait any more for a cluster to settle.
 const endless = 2000
 
+// The time that passes in a step of work, depending on whether it has written something.
+const (
+	busyStep = 10 * time.Millisecond
+	idleStep = 5 * time.Second
+)
+
 // work lets everybody do what is to be done for some time, and returns the number of revisions.
 func (w *world) work(d time.Duration) (revisions uint64) {
 	first := w.store.Root().Revision()
@@ -329,9 +335,9 @@ func (w *world) work(d time.Duration) (revisions uint64) {
 				w.checkAtRest()
 			}
 			w.leader.behind = 0
-			w.pass(5 * time.Second)
+			w.pass(idleStep)
 		} else {
-			w.now = w.now.Add(10 * time.Millisecond)
+			w.now = w.now.Add(busyStep)
 		}
 	}
 	return w.store.Root().Revision() - first
