@@ -76,6 +76,15 @@ func TestMakeInstall(t *testing.T) {
 			t.Errorf("%q is missing in:\n%s", want, out)
 		}
 	}
+
+	// The pages for contributors link to the source code, which is not installed.
+	broken := shell(t, dir, `cd 'staged root/opt/hf/share/doc/holdfast/docs'
+		for page in {deploy,operate,program,reference,swarm}/*.md; do
+			for target in $(grep -oP '\]\(\K\.\./[^)#]+' "$page"); do [ -e "${page%/*}/$target" ] || echo "$page: $target"; done
+		done`)
+	if broken != "" {
+		t.Errorf("the installed manual has broken links:\n%s", broken)
+	}
 }
 
 // TestClientProgram builds the program of docs/program/store.md in a module of its own, with that page's commands, and runs it.
