@@ -37,7 +37,7 @@ func TestGuideOnOwners(t *testing.T) {
 	})
 }
 
-// These sections of the guide show fragments of programs. Each of their lines must be in a test that runs it.
+// These sections of the manual show fragments of programs. Each of their lines must be in a test that runs it.
 func TestGuideShowsTestedCode(t *testing.T) {
 	read := func(name string) string {
 		data, err := os.ReadFile(name)
@@ -45,8 +45,10 @@ func TestGuideShowsTestedCode(t *testing.T) {
 		return string(data)
 	}
 
-	page := read("../../docs/program/store.md")
-	for heading, test := range map[string]string{"## Owners and finalizers": "guide_test.go", "### Schema versions": "rewrite_test.go"} {
+	page := "\n" + read("../../README.md") + read("../../docs/program/store.md")
+	for heading, test := range map[string]string{
+		"# Holdfast": "readme_test.go", "## Owners and finalizers": "guide_test.go", "### Schema versions": "rewrite_test.go",
+	} {
 		block := regexp.MustCompile("(?s)\n" + heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(page)
 		if block == nil {
 			t.Fatalf("the guide has no code below %q", heading)

@@ -4,8 +4,7 @@
 // link must lead to a file, and to a heading if it has an anchor. The README must link to every guide and every reference page.
 //
 // TestReference generates limits.md from the constants of the code, packages.md from the package comments, and benchmarks.md from
-// bench/figures. The text around the generated parts is in the templates in testdata. It also updates the tables of figures in the README
-// and in performance.md.
+// bench/figures. The text around the generated parts is in the templates in testdata. It also updates the table of figures in the README.
 //
 // make lint runs the tests. To see the length of each page, run:
 //

@@ -13,62 +13,44 @@ import (
 	"holdfast/internal/testsupport/figures"
 )
 
-// summary is a table in a written page that quotes some rows of a table in bench/figures.
+// summary is a table in a written page that quotes some rows of the tables in bench/figures.
 type summary struct {
-	page, source string
-	head         []string // identifies the table in the page
-	columns      []int    // of the source, which follow the label
-	rows         []quoted
+	page  string
+	head  []string // identifies the table in the page
+	parts []part
 }
 
-// quoted is a row of a summary: its label, and how the row begins in the source.
+// part is the rows of a summary that come from one table.
+type part struct {
+	source  string
+	columns []int // of the source, which follow the label
+	rows    []quoted
+}
+
+// quoted is a row of a summary: its label, which may have several cells, and how the row begins in the source.
 type quoted struct{ label, begins string }
 
 func summaries() []summary {
-	const performance = "docs/reference/performance.md"
 	return []summary{
-		{"README.md", "swarm", []string{"seconds, with three engines", "Swarm", "Holdfast"}, []int{1, 2}, []quoted{
-			{"create a service, and wait until it runs", "create a service with one task,"},
-			{"create 1,000 services, 16 clients", "create 1,000 services"},
-			{"update six tasks", "rolling update"},
-			{"downtime during a 5-second pull", "time without a running task"},
-		}},
-		{"README.md", "etcd", []string{"per second, without controllers", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"linearizable reads, 64 clients", "get | 64 |"},
-			{"events, 1,000 watchers", "events |"},
-		}},
-		{"README.md", "controllers", []string{"per second, with default settings", "etcd", "Holdfast"}, []int{2, 3}, []quoted{
-			{"create your own objects, one client", "typed create | 1 |"},
-			{"create your own objects, 64 clients", "typed create | 64 |"},
-		}},
-		{"README.md", "swarmkit", []string{"per second, without Holdfast's controllers", "SwarmKit's store", "Holdfast"}, []int{2, 3}, []quoted{
-			{"creates, one client", "create | 1 |"},
-			{"creates, 64 clients", "create | 64 |"},
-		}},
-		{performance, "swarm", []string{"measurement", "stock swarm", "Holdfast", "ratio"}, []int{1, 2, 3}, []quoted{
-			{"create a service with one task, until the task runs", "create a service with one task,"},
-			{"rolling update of 6 tasks", "rolling update"},
-			{"downtime of one replica in an update with a 5-second pull", "time without a running task"},
-			{"create 1,000 services from 16 clients", "create 1,000 services"},
-			{"list 1,000 services, first call", "list 1,000 services, first call"},
-			{"create 10,000 tasks, until all are pending", "create 10,000 tasks"},
-			{"list 10,000 tasks, first call", "list 10,000 tasks, first call"},
-			{"memory of the leader, in MiB", "resident memory"},
-		}},
-		{performance, "swarm-lists", []string{"at a manager engine's socket", "stock swarm", "Holdfast", "ratio"}, []int{1, 2, 3}, []quoted{
-			{"list 1,000 services", "list 1,000"},
-			{"list 10,000 tasks", "list 10,000"},
-			{"list one service's tasks", "list a service's"},
-		}},
-		{performance, "etcd", []string{"workload", "clients", "etcd, per second", "Holdfast, per second", "ratio"}, []int{1, 2, 3, 4}, []quoted{
-			{"create an object of 512 bytes", "create | 1 |"},
-			{"create an object of 512 bytes", "create | 64 |"},
-			{"create, from one program whose client batches writes", "together | 256 |"},
-			{"objects written in transactions of 100", "transaction |"},
-			{"linearizable read of one object", "get |"},
-			{"objects listed and decoded, 10,000 at a time", "list |"},
-			{"events received by watchers", "events |"},
-			{"hand-overs of a lock", "lock hand-over | 100 |"},
+		{"README.md", []string{"measurement", "compared with", "its figure", "Holdfast"}, []part{
+			{"controllers", []int{2, 3}, []quoted{
+				{"creates per second, one client | etcd", "typed create | 1 |"},
+				{"creates per second, 64 clients | etcd", "typed create | 64 |"},
+			}},
+			{"etcd", []int{2, 3}, []quoted{
+				{"linearizable reads per second, 64 goroutines | etcd", "typed get |"},
+				{"events per second, 1,000 watchers | etcd", "events |"},
+			}},
+			{"swarmkit", []int{2, 3}, []quoted{
+				{"creates per second, one client | SwarmKit's store", "create | 1 |"},
+				{"creates per second, 64 clients | SwarmKit's store", "create | 64 |"},
+			}},
+			{"swarm", []int{1, 2}, []quoted{
+				{"seconds until a new service runs | Swarm", "create a service with one task,"},
+				{"seconds to create 1,000 services, 16 clients | Swarm", "create 1,000 services"},
+				{"seconds to update six tasks | Swarm", "rolling update"},
+				{"seconds of downtime during a 5-second pull | Swarm", "time without a running task"},
+			}},
 		}},
 	}
 }
@@ -95,18 +77,28 @@ func checkSummaries(t *testing.T) {
 }
 
 func (s summary) table() (figures.Table, error) {
-	source, err := measured(s.source)
-	if err != nil {
-		return nil, err
+	table := figures.Table{s.head}
+	for _, p := range s.parts {
+		if err := p.addTo(&table); err != nil {
+			return nil, err
+		}
 	}
-	table, lines := figures.Table{s.head}, strings.Split(source, "\n")
-	for _, q := range s.rows {
+	return table, nil
+}
+
+func (p part) addTo(table *figures.Table) error {
+	source, err := measured(p.source)
+	if err != nil {
+		return err
+	}
+	lines := strings.Split(source, "\n")
+	for _, q := range p.rows {
 		i := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "| "+q.begins) })
 		if i < 0 {
-			return nil, fmt.Errorf("bench/figures/%s.md has no row that begins with %q", s.source, q.begins)
+			return fmt.Errorf("bench/figures/%s.md has no row that begins with %q", p.source, q.begins)
 		}
-		cells, row := strings.Split(strings.Trim(lines[i], "| "), " | "), []string{q.label}
-		for _, column := range s.columns {
+		cells, row := strings.Split(strings.Trim(lines[i], "| "), " | "), strings.Split(q.label, " | ")
+		for _, column := range p.columns {
 			figure, _, _ := strings.Cut(cells[column], " (") // without the range
 			if count, err := strconv.Atoi(figure); err == nil {
 				figure = figures.Grouped(count)
@@ -115,5 +107,5 @@ func (s summary) table() (figures.Table, error) {
 		}
 		table.Add(row...)
 	}
-	return table, nil
+	return nil
 }
