@@ -2,6 +2,7 @@ package resource
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -9,8 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/terminal/cli"
 )
 
 func newMaxVersions(env *command.Env) *cobra.Command {
@@ -48,7 +49,7 @@ func parseMaxVersions(text string) (uint64, error) {
 	}
 	versions, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || versions == 0 {
-		return 0, errkind.New(errkind.Invalid, "%q is not a number of versions", text).WithHint(`give a number of at least 1, or "default"`)
+		return 0, &cli.UsageError{Msg: fmt.Sprintf("%q is not a number of versions", text), Hint: `give a number of at least 1, or "default"`}
 	}
 	return versions, nil
 }
