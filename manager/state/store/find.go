@@ -95,7 +95,8 @@ func (t *AnyTable) search(v view, x *field, value string, prefix bool) iter.Seq[
 func (t *AnyTable) byID(txn *memdb.Txn, id string, prefix bool) iter.Seq[records.Record] {
 	return func(yield func(records.Record) bool) {
 		for r := range t.objects.From(txn, id) {
-			isMatch := r.ID == id || prefix && strings.HasPrefix(r.ID, id)
+			matchesAsPrefix := prefix && strings.HasPrefix(r.ID, id)
+			isMatch := r.ID == id || matchesAsPrefix
 			if !isMatch || !yield(r) {
 				return
 			}
