@@ -212,7 +212,7 @@ func (l *layout) moveAll() {
 	for _, w := range l.workers {
 		first.run(fmt.Sprintf("ctl node update --addr %s %s 2>&1 | grep 'does not answer at %[1]s'", w.ip, first.name))
 	}
-	first.prints(fmt.Sprintf("ctl node update --addr %s %s 2>&1 >/dev/null", first.ip, first.name), "")
+	first.prints(fmt.Sprintf("ctl node update --addr %s %s 2>&1 >/dev/null", first.ip, first.name), "Updated node "+first.name+".")
 }
 
 // changeAddresses follows the runbook for hosts that had other addresses.
