@@ -45,7 +45,7 @@ func TestExamples(t *testing.T) {
 		if i > 0 {
 			engines[0].copyImage(image, e)
 		}
-		for _, name := range []string{"nginx:1.28", "nginx:1.29", "postgres:18", "busybox"} {
+		for _, name := range []string{"nginx:1.28", "nginx:1.29", "redis:8", "busybox"} {
 			e.must("tag", image, name)
 		}
 		e.must("swarm", "join", "--token", token, machines[3].IP+":2377")

@@ -33,7 +33,8 @@ func newCreate(env *command.Env) *cobra.Command {
 		Short: "Create a service",
 		Long:  "Create a service.\n\n" + rollout.Help,
 		Example: `  ctl service create --name web --replicas 3 --publish 8080:80 nginx:alpine
-  ctl service create --name db --secret db-password --mount source=data,target=/var/lib/postgresql/data postgres:17
+  ctl service create --name db --secret source=db-password,env=POSTGRES_PASSWORD \
+    --mount source=data,target=/var/lib/postgresql/data postgres:17
   ctl service create --name backup --mode replicated-job --schedule '0 3 * * *' alpine sh -c 'echo done'`,
 		Args: usage.MinArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {

@@ -45,7 +45,7 @@ predecessor, if the task history still has the predecessor. A secret cannot be r
 Engines do not report their topology, so a volume's topology is compared with the labels of nodes and engines. If the
 driver places a volume in zone=a, give the nodes in that zone the label zone=a. A key that no node has is ignored.`,
 		Example: `  ctl volume create --driver csi --type mount --required-bytes 10g data
-  ctl service create --name db --mount type=cluster,source=data,target=/data postgres`,
+  ctl service create --name db --mount type=cluster,source=data,target=/data redis:8`,
 		Args: usage.ExactArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			return runCreate(ctx, env, c, o, args[0])
