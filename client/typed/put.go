@@ -16,6 +16,7 @@ const putFormat = 7
 
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
 // fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
+// A Controller ignores a change of only the status, so use Update for an item whose status a controller writes.
 //
 // Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted,
 // unless that needs the repair.

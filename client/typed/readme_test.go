@@ -19,7 +19,7 @@ func ExampleTable_History() {
 	check(err)
 	check(widgets.Put(ctx, typed.Item[Widget]{Name: "door", Value: Widget{Color: "red"}}))
 	check(widgets.Update(client.WithMessage(ctx, "sold"), "door", func(w *typed.Item[Widget]) error {
-		w.Value.Color = "blue" // runs again after a conflict
+		w.Value.Color = "blue" // can run more than once
 		return nil
 	}))
 	for v, err := range widgets.History(ctx, "door") {
