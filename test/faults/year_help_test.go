@@ -106,8 +106,7 @@ func (y *year) contains(text string, want ...string) {
 func (y *year) add() *testcluster.Member {
 	m := y.Add()
 	y.metrics[m] = testcluster.ReservePort(y.t)
-	m.Args = y.args("managerd --listen-metrics :9090", ":9090", y.metrics[m])
-	m.Args = append(m.Args, "--backup-dir", y.t.TempDir(), "--backup-key", y.key.Recipient().String())
+	m.Args = []string{"--listen-metrics", y.metrics[m], "--backup-dir", y.t.TempDir(), "--backup-key", y.key.Recipient().String()}
 	return m
 }
 
