@@ -11,6 +11,7 @@
 package progress
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"time"
@@ -180,6 +181,11 @@ func IsPausedByUser(u *api.UpdateStatus) bool {
 // AwaitsPromotion reports whether an update is held after its canaries.
 func AwaitsPromotion(u *api.UpdateStatus) bool {
 	return u.GetState() == api.UpdateStatus_PAUSED && u.Canary.GetHeldAt() != nil && !u.PausedByUser
+}
+
+// HadFailedCanary reports whether a canary with a service's spec has failed, perhaps before the update was resumed or deployed again.
+func HadFailedCanary(s *api.Service) bool {
+	return len(s.FailedCanary) > 0 && bytes.Equal(s.FailedCanary, servicespec.TaskDigest(&s.Spec.Task))
 }
 
 // IsHeld reports whether an update is paused on purpose: by a user, or after its canaries.

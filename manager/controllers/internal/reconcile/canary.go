@@ -1,13 +1,12 @@
 package reconcile
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
@@ -77,7 +76,7 @@ func (j judge) holdCanaries(status *api.UpdateStatus, found *survey) ruling {
 	promoteAfter := duration(j.rollout.config.PromoteAfter)
 	promoteAt := runningSince(found.updated, store.Time(status.Canary.HeldAt)).Add(promoteAfter)
 	switch {
-	case len(found.failedTasks) > 0 || isFailedCanary(j.service): // only a person promotes it
+	case len(found.failedTasks) > 0 || progress.HadFailedCanary(j.service): // only a person promotes it
 		status.Message += "; a canary has failed"
 	case promoteAfter == 0, len(found.updated) == 0: // the same goes here
 	case j.clock.passed(promoteAt) && j.hasEvidence(found, promoteAt):
@@ -110,11 +109,6 @@ func (j judge) hasEvidence(found *survey, at time.Time) bool {
 	isUnconfirmed := func(t *draft) bool { return t.runs() && !j.clock.isConfirmed(t, at) }
 	allWork := found.steps[stepWorking] == len(found.updated) && found.updatedFrozen == 0
 	return allWork && !slices.ContainsFunc(found.updated, isUnconfirmed)
-}
-
-// isFailedCanary reports whether a canary with a service's spec has failed, perhaps before the rollout was resumed or deployed again.
-func isFailedCanary(s *api.Service) bool {
-	return len(s.FailedCanary) > 0 && bytes.Equal(s.FailedCanary, servicespec.TaskDigest(&s.Spec.Task))
 }
 
 // hasFailedCanary reports whether a canary has just failed. That counts while the rollout is paused, too.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/orchestration/progress"
 )
 
 // pass is what one call of Service carries from stage to stage. No stage sees it: each gets its own input from a method in stages.go.
@@ -101,7 +102,7 @@ func (p *pass) follow(r ruling) {
 	p.service.UpdateStatus = r.status
 	if r.completed {
 		p.service.RolledOut = nil
-		if isFailedCanary(&p.service) { // a person has promoted it nevertheless
+		if progress.HadFailedCanary(&p.service) { // a person has promoted it nevertheless
 			p.service.FailedCanary = nil
 		}
 	}

@@ -55,8 +55,11 @@ func (w *waiter) noteCanaries() {
 			continue
 		}
 		names = append(names, s.name)
-		if w.release == nil {
+		switch {
+		case w.release == nil: // the message says whether a canary has failed
 			w.env.Notef("%s: %s", s.name, s.now.UpdateStatus.Message)
+		case progress.HadFailedCanary(s.now):
+			w.env.Notef("warning: a canary of %s has failed; before you promote it, see: ctl service ps %[1]s", s.name)
 		}
 	}
 	if w.release != nil && len(names) > 0 {

@@ -25,6 +25,7 @@ const (
 	failedUpdates    section = "orchestration.md: When an update fails"
 	serviceRollbacks section = "orchestration.md: Rollbacks of services"
 	pausedUpdates    section = "orchestration.md: Paused and waiting updates"
+	canaries         section = "orchestration.md: Canaries"
 	dockersCommands  section = "orchestration.md: What docker's commands report"
 	releases         section = "orchestration.md: Releases"
 	dockersAPI       section = "differences.md: Docker's API"
@@ -137,6 +138,10 @@ func limitsOfLateCrashes() []cause {
 			isLate := v.wrong == falseSuccess && v.of.phase == first && v.isRelease() && v.story.program == "falter"
 			delayedAt := v.of.began.Add(v.story.delay())
 			return isLate && delayedAt.Before(v.of.ended) && v.isFulfilled(v.of, delayedAt)
+		}},
+		{"limit: a resumed canary is held after the monitor period, with a warning", canaries, func(v violation) bool {
+			isResumed := v.wrong == falseSuccess && v.hasCanary && v.story.program == "falter" && v.story.second == "pause"
+			return isResumed && strings.Contains(v.of.Output, "warning: a canary of s_web has failed")
 		}},
 		{"limit: a version that is replaced before its first crash counts as stable", verdicts, func(v violation) bool {
 			wasReplaced := v.isOvertaken(v.commandOf(first)) || among(v.story.second, "env", "docker-env", "edits", "force", "rotate")

@@ -120,5 +120,7 @@ func regressions() []string {
 		"global/atomic/nowhere/3s/env/none",
 		// A slot stayed on an empty volume, because a rollback had stopped the task on its home while that node was down.
 		"volume/atomic/nopull/200ms/cut/docker-revert",
+		// A deployment advised a promotion, and did not say that the canary had crashed.
+		"canary/deploy/falter/3s/pause/again",
 	}
 }
