@@ -215,8 +215,14 @@ func doneOnce(before, after store.ReadTx) string {
 				last = old
 			}
 		}
-		if last != nil && last.Status.State == api.TaskState_COMPLETE && last.Spec.Equal(&t.Spec) &&
-			(t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE || t.JobIteration != nil) {
+		if last == nil || last.Status.State != api.TaskState_COMPLETE || !last.Spec.Equal(&t.Spec) {
+			continue
+		}
+
+		// An early exit with 0 fails the update of what looks like a server. Whoever resumes that update asks for another attempt.
+		isRetry := task.ExitedTooSoon(last) && store.Services.Get(before, t.ServiceID).UpdateStatus.GetRetrying()
+		endsWithSuccess := t.Spec.Restart.GetCondition() == api.RestartPolicy_ON_FAILURE || t.JobIteration != nil
+		if endsWithSuccess && !isRetry {
 			return fmt.Sprintf("%s\ncomes after %s", describe(t), describe(last))
 		}
 	}
