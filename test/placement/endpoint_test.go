@@ -215,11 +215,16 @@ func (w *world) sameEndpoint(_, after store.ReadTx) string {
 		w.past.portClaimed[t.ID] = w.past.portClaimed[t.ID] || w.anotherPublishesPortOf(t)
 		hasSpec := servicespec.SameWork(&t.Spec, &s.Spec.Task) && servicespec.SamePorts(t.Endpoint.GetSpec(), s.Spec.Endpoint)
 		makesWay := w.past.portClaimed[t.ID] && !task.UpToDate(s, t)
-		if hasSpec && !makesWay && !t.Endpoint.Equal(s.Endpoint) {
+		if hasSpec && !makesWay && !allocated(t.Endpoint).Equal(allocated(s.Endpoint)) {
 			return fmt.Sprintf("%s has\n%v, and its service\n%v", describe(t), t.Endpoint, s.Endpoint)
 		}
 	}
 	return ""
+}
+
+// allocated returns an endpoint without its copy of the spec, in which a missing spec and an empty one mean the same.
+func allocated(e *api.Endpoint) *api.Endpoint {
+	return &api.Endpoint{Ports: e.GetPorts(), VirtualIPs: e.GetVirtualIPs()}
 }
 
 func (w *world) anotherPublishesPortOf(t *api.Task) bool {
