@@ -204,12 +204,21 @@ func (h handovers) fateOnLostNode(incumbent, successor *draft) fate {
 // fateOnDrainedNode decides about an incumbent that may run on its drained node until it has a successor.
 func (h handovers) fateOnDrainedNode(incumbent, successor *draft) fate {
 	// Docker's drain empties the node even if the slot has nowhere to go. ctl's drain waits.
+	evicts := incumbent.node.Spec.Drain.GetEvict()
 	nowhereToGo := task.Unplaced(successor.Task) || task.Failed(successor.Task)
-	evictedAnyway := nowhereToGo && incumbent.node.Spec.Drain.GetEvict()
-	if tookOver(successor) || h.wouldOverlap(successor) || evictedAnyway {
+	if tookOver(successor) || (evicts && nowhereToGo) {
 		return stops
 	}
-	return stays
+	if !h.wouldOverlap(successor) {
+		return stays
+	}
+
+	// The successor was told to start while the node was down, so one of the two must go. If the successor is not prepared, it may never
+	// run. The drainer then begins another handover.
+	if successor.Status.State < api.TaskState_READY && !evicts {
+		return reinstated
+	}
+	return stops
 }
 
 // fateOnUsableNode decides about an incumbent that could run on where it is.

@@ -63,6 +63,34 @@ func TestLostNodeIsBack(t *testing.T) {
 	}
 }
 
+// While the node was down, the successor was told to start. A drain by ctl still stops no task before another one is ready.
+func TestLostNodeIsBackAndDrained(t *testing.T) {
+	for name, c := range map[string]struct {
+		drain           api.Drain
+		successor, back string
+	}{
+		"the successor is late":  {api.Drain{}, "t2@b preparing", "t1 running, t2 shutdown, t3 ready predecessor"},
+		"the successor is ready": {api.Drain{}, "t2@b ready", "t1 shutdown, t2 running"},
+		"Docker's drain":         {api.Drain{Evict: true}, "t2@b preparing", "t1 shutdown, t2 running"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.report("t1@a running")
+			f.nodeA(down)
+			f.pass(noticeDelay)
+			f.report(c.successor)
+			f.want("t1 running, t2 running")
+
+			c.drain.Since = store.Timestamp(f.Now)
+			f.nodeA(func(n *api.Node) { // both happen before the next pass
+				up(n)
+				n.Spec.Availability, n.Spec.Drain = api.NodeSpec_DRAIN, &c.drain
+			})
+			f.want(c.back)
+		})
+	}
+}
+
 // After the clock was set back, a node seems to have become ready later than any task was created.
 func TestUpdateLeavesANodeThatIsReadySinceTheFuture(t *testing.T) {
 	for name, c := range map[string]struct {
