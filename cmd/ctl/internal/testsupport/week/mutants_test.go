@@ -67,7 +67,7 @@ func mutants() []mutant {
 		},
 		{
 			"a failed canary is forgotten", timer, "deploy:once wait:20s again wait:2m30s",
-			r + "canary.go", `len(s.FailedCanary) > 0`, false,
+			"internal/orchestration/progress/progress.go", `len(s.FailedCanary) > 0`, false,
 		},
 		{
 			"a slot without a node is the canary", crowded, "deploy:-d",
