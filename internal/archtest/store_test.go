@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-// storeParts lists the packages below manager/state/store/internal. Each may import only those before it. The first two are containers
+// storeParts lists the packages below manager/state/store/internal. Each may import only those before it. The first three are containers
 // that know nothing of the store.
 func storeParts() []string {
 	return []string{
-		"keyset", "lazymap",
+		"opaque", "keyset", "lazymap",
 		"records", "indexes", "changelog", "versions", "requests", "usage", "timeleft", "tallies", "batch", "pipeline",
 	}
 }
@@ -43,7 +43,7 @@ func TestOrderOfStoreParts(t *testing.T) {
 
 // A reader finds their way by the store's package comment, so it must name each part and each file.
 func TestStoreCommentIsComplete(t *testing.T) {
-	const dir, containers = "../../manager/state/store", 2
+	const dir, containers = "../../manager/state/store", 3
 	comment, err := os.ReadFile(dir + "/doc.go")
 	if err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@
 // # Parts
 //
 // The state consists of parts, each in a package below internal. A part imports only those above it in this list, and its comment has
-// its invariant. The packages keyset and lazymap are only containers.
+// its invariant. The packages opaque, keyset and lazymap are only containers.
 //
 //   - records: encoded objects in go-memdb, and their fields
 //   - indexes: from a value to the IDs of the objects that have it

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/tidwall/btree"
+
+	"holdfast/manager/state/store/internal/opaque"
 )
 
 // degree is the degree of the B-tree. Larger nodes take longer to copy.
@@ -20,7 +22,7 @@ const degree = 8
 // Set is an ordered set of keys. The zero value is the empty set. Any number of goroutines may read a set, but only one at a time may
 // call With.
 type Set struct {
-	leaves *btree.Map[string, leaf] // by their last keys; may be nil
+	leaves opaque.Tree[leaf] // by their last keys; may hold none
 }
 
 // Edit adds a key or removes it.
@@ -34,8 +36,8 @@ type Edit struct {
 // leavesFrom yields the leaves that have keys at or above first, together with their last keys.
 func (s Set) leavesFrom(first string) iter.Seq2[string, leaf] {
 	return func(yield func(string, leaf) bool) {
-		if s.leaves != nil {
-			s.leaves.Ascend(first, yield)
+		if leaves := opaque.Unwrap(s.leaves); leaves != nil {
+			leaves.Ascend(first, yield)
 		}
 	}
 }
@@ -59,7 +61,8 @@ func (s Set) From(first string) iter.Seq[[]byte] {
 // Below yields the keys below end, the highest first. Each key is valid only until the next one is yielded, and must not be changed.
 func (s Set) Below(end string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if s.leaves == nil {
+		leaves := opaque.Unwrap(s.leaves)
+		if leaves == nil {
 			return
 		}
 
@@ -67,7 +70,7 @@ func (s Set) Below(end string) iter.Seq[[]byte] {
 		var c cursor
 		var keys [][]byte
 		last, _, _ := s.leafFor(end)
-		s.leaves.Descend(last, func(_ string, l leaf) bool {
+		leaves.Descend(last, func(_ string, l leaf) bool {
 			keys = keys[:0]
 			for c.reset(l.data); c.next() && string(c.key) < end; {
 				keys = append(keys, slices.Clone(c.key))
@@ -119,8 +122,8 @@ func (s Set) With(edits []Edit) Set {
 	}
 	edits = lastOfEach(edits)
 	next := btree.NewMap[string, leaf](degree)
-	if s.leaves != nil {
-		next = s.leaves.Copy()
+	if leaves := opaque.Unwrap(s.leaves); leaves != nil {
+		next = leaves.Copy()
 	}
 	e := newEditor()
 	for len(edits) > 0 {
@@ -139,15 +142,16 @@ func (s Set) With(edits []Edit) Set {
 		}
 		edits = edits[n:]
 	}
-	return Set{next}
+	return Set{opaque.Wrap(next)}
 }
 
 // leafFor returns the leaf that a key belongs to, and its last key. The final leaf also takes all keys above its last one.
 func (s Set) leafFor(key string) (last string, l leaf, isFinal bool) {
-	if s.leaves == nil {
+	leaves := opaque.Unwrap(s.leaves)
+	if leaves == nil {
 		return "", leaf{}, true
 	}
-	highest, final, _ := s.leaves.Max()
+	highest, final, _ := leaves.Max()
 	for last, l := range s.leavesFrom(key) {
 		return last, l, last == highest
 	}

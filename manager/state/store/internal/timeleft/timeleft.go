@@ -8,13 +8,14 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/opaque"
 	"holdfast/manager/state/store/internal/records"
 )
 
 // Records has the records of how much of a resource's time to live remains, by the resource's ID. They are part of the root, but of no
 // revision. The zero value is empty.
 type Records struct {
-	byID *btree.Map[string, timeLeft]
+	byID opaque.Tree[timeLeft]
 }
 
 type timeLeft struct {
@@ -23,17 +24,18 @@ type timeLeft struct {
 }
 
 func (t Records) get(id string) (timeLeft, bool) {
-	if t.byID == nil {
+	byID := opaque.Unwrap(t.byID)
+	if byID == nil {
 		return timeLeft{}, false
 	}
-	return t.byID.Get(id)
+	return byID.Get(id)
 }
 
 // All yields the records in the order of their IDs.
 func (t Records) All() iter.Seq[*holdfast.TimeLeft] {
 	return func(yield func(*holdfast.TimeLeft) bool) {
-		if t.byID != nil {
-			t.byID.Scan(func(id string, r timeLeft) bool {
+		if byID := opaque.Unwrap(t.byID); byID != nil {
+			byID.Scan(func(id string, r timeLeft) bool {
 				return yield(&holdfast.TimeLeft{ID: id, SpecVersion: r.spec, Nanoseconds: int64(r.left)})
 			})
 		}
@@ -42,18 +44,20 @@ func (t Records) All() iter.Seq[*holdfast.TimeLeft] {
 
 // clone returns a copy that may be changed.
 func (t Records) clone() Records {
-	if t.byID == nil {
-		return Records{&btree.Map[string, timeLeft]{}}
+	byID := opaque.Unwrap(t.byID)
+	if byID == nil {
+		return Records{opaque.Wrap(&btree.Map[string, timeLeft]{})}
 	}
-	return Records{t.byID.Copy()}
+	return Records{opaque.Wrap(byID.Copy())}
 }
 
 func (t Records) set(r holdfast.TimeLeft) {
+	byID := opaque.Unwrap(t.byID)
 	if r.Nanoseconds <= 0 {
-		t.byID.Delete(r.ID)
+		byID.Delete(r.ID)
 		return
 	}
-	t.byID.Set(r.ID, timeLeft{spec: r.SpecVersion, left: time.Duration(r.Nanoseconds)})
+	byID.Set(r.ID, timeLeft{spec: r.SpecVersion, left: time.Duration(r.Nanoseconds)})
 }
 
 // After returns the records after a log entry, which has made some revisions and may have records of its own. resource returns a
@@ -74,7 +78,7 @@ func (t Records) After(done []*changelog.Entry, own []holdfast.TimeLeft, resourc
 	}
 	next := t.clone()
 	for _, id := range removed {
-		next.byID.Delete(id)
+		opaque.Unwrap(next.byID).Delete(id)
 	}
 	for _, r := range own {
 		// A record can overtake the transaction that it belongs to, and another leader may use that revision for another spec.
@@ -99,7 +103,7 @@ func (t Records) Has(id string) bool {
 
 // Fill adds a record to a set that nobody reads yet.
 func (t *Records) Fill(r holdfast.TimeLeft) {
-	if t.byID == nil {
+	if opaque.Unwrap(t.byID) == nil {
 		*t = t.clone()
 	}
 	t.set(r)

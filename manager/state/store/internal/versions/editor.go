@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/opaque"
 	"holdfast/manager/state/store/internal/records"
 )
 
@@ -20,7 +21,9 @@ func (s *Set) Editor() Editor { return Editor{Set: *s} }
 
 func (e *Editor) edit() *Set {
 	if !e.copied {
-		e.lists, e.byKey, e.used = e.lists.Copy(), e.byKey.Copy(), maps.Clone(e.used)
+		e.lists = opaque.Wrap(opaque.Unwrap(e.lists).Copy())
+		e.byKey = opaque.Wrap(opaque.Unwrap(e.byKey).Copy())
+		e.used = maps.Clone(e.used)
 		e.copied = true
 	}
 	return &e.Set
@@ -81,7 +84,7 @@ func (e *Editor) Trim(limits *holdfast.VersionLimits, isPerKind bool, now time.T
 			e.forget(v.Kind, v.ID)
 			continue
 		}
-		e.edit().byKey.Delete(removalOf(v)) // the object came back after this removal
+		opaque.Unwrap(e.edit().byKey).Delete(removalOf(v)) // the object came back after this removal
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/tidwall/btree"
 
 	"holdfast/api/holdfast"
+	"holdfast/manager/state/store/internal/opaque"
 )
 
 // Set has the earlier specs of objects: each object as it was before its spec was replaced, or before it was removed. They are
@@ -20,8 +21,8 @@ import (
 type Set struct {
 	// lists has the versions of each object, oldest first. A list never changes. A key for each version would make this tree a hundred
 	// times as large, and every update copies a path of it.
-	lists *btree.Map[string, []*holdfast.StoredVersion]
-	byKey *btree.Map[string, kept]
+	lists opaque.Tree[[]*holdfast.StoredVersion]
+	byKey opaque.Tree[kept]
 	count int
 	bytes int
 	used  map[budget]int // bytes of each budget that has versions
@@ -41,7 +42,9 @@ const (
 func New() Set {
 	const degree = 16 // as for indexes
 	return Set{
-		lists: btree.NewMap[string, []*holdfast.StoredVersion](degree), byKey: btree.NewMap[string, kept](degree), used: map[budget]int{},
+		lists: opaque.Wrap(btree.NewMap[string, []*holdfast.StoredVersion](degree)),
+		byKey: opaque.Wrap(btree.NewMap[string, kept](degree)),
+		used:  map[budget]int{},
 	}
 }
 
@@ -80,7 +83,7 @@ func (s *Set) Add(v *holdfast.StoredVersion) {
 
 	b, size := budgetOf(v), v.Size()
 	for _, key := range keysOf(v, b) {
-		s.byKey.Set(key, kept{v})
+		opaque.Unwrap(s.byKey).Set(key, kept{v})
 	}
 	s.count, s.bytes = s.count+1, s.bytes+size
 	s.used[b] += size
@@ -91,7 +94,7 @@ func (s *Set) drop(v *holdfast.StoredVersion) {
 
 	b, size := budgetOf(v), v.Size()
 	for _, key := range keysOf(v, b) {
-		s.byKey.Delete(key)
+		opaque.Unwrap(s.byKey).Delete(key)
 	}
 	s.count, s.bytes = s.count-1, s.bytes-size
 	s.used[b] -= size
@@ -103,7 +106,7 @@ func (s *Set) drop(v *holdfast.StoredVersion) {
 // splice gives an object a new list, which has other versions, or none, in the place of a version's number.
 func (s *Set) splice(place *holdfast.StoredVersion, with ...*holdfast.StoredVersion) {
 	key := versionsOf(place.Kind, place.ID)
-	list, _ := s.lists.Get(key)
+	list, _ := opaque.Unwrap(s.lists).Get(key)
 	at, found := slices.BinarySearchFunc(list, place.Number, func(v *holdfast.StoredVersion, number uint64) int {
 		return cmp.Compare(v.Number, number)
 	})
@@ -114,22 +117,22 @@ func (s *Set) splice(place *holdfast.StoredVersion, with ...*holdfast.StoredVers
 
 	list = slices.Concat(list[:at], with, rest)
 	if len(list) == 0 {
-		s.lists.Delete(key)
+		opaque.Unwrap(s.lists).Delete(key)
 		return
 	}
-	s.lists.Set(key, list)
+	opaque.Unwrap(s.lists).Set(key, list)
 }
 
 // listOf returns the versions of an object, oldest first. The result must not be changed.
 func (s *Set) listOf(kind holdfast.Kind, id string) []*holdfast.StoredVersion {
-	list, _ := s.lists.Get(versionsOf(kind, id))
+	list, _ := opaque.Unwrap(s.lists).Get(versionsOf(kind, id))
 	return list
 }
 
 // listed yields the versions in the lists whose keys begin with a prefix, in order.
 func (s *Set) listed(prefix string) iter.Seq[*holdfast.StoredVersion] {
 	return func(yield func(*holdfast.StoredVersion) bool) {
-		s.lists.Ascend(prefix, func(key string, list []*holdfast.StoredVersion) bool {
+		opaque.Unwrap(s.lists).Ascend(prefix, func(key string, list []*holdfast.StoredVersion) bool {
 			if !strings.HasPrefix(key, prefix) {
 				return false
 			}
@@ -145,7 +148,7 @@ func (s *Set) listed(prefix string) iter.Seq[*holdfast.StoredVersion] {
 
 // first returns the first version whose key begins with a prefix, or nil.
 func (s *Set) first(prefix string) (first *holdfast.StoredVersion) {
-	s.byKey.Ascend(prefix, func(key string, v kept) bool {
+	opaque.Unwrap(s.byKey).Ascend(prefix, func(key string, v kept) bool {
 		if strings.HasPrefix(key, prefix) {
 			first = v.StoredVersion
 		}
