@@ -23,6 +23,8 @@
 //
 // CI runs the main scenario of each feature. Long variations call testcluster.OnlyIfWide, and run in make soak.
 //
+// The tests that use a browser have the build constraint !smoke, so that make test need not compile its library.
+//
 // The plugins are those of test/plugins. No cloud driver is tested.
 //
 // # Real traffic
