@@ -35,10 +35,24 @@ type Edit struct {
 
 // leavesFrom yields the leaves that have keys at or above first, together with their last keys.
 func (s Set) leavesFrom(first string) iter.Seq2[string, leaf] {
-	return func(yield func(string, leaf) bool) {
-		if leaves := opaque.Unwrap(s.leaves); leaves != nil {
-			leaves.Ascend(first, yield)
-		}
+	return func(yield func(string, leaf) bool) { s.ascend(first, yield) }
+}
+
+// ascend visits the leaves whose last keys are at or above a key, in order. See package opaque for why it must not be inlined.
+//
+//go:noinline
+func (s Set) ascend(key string, visit func(string, leaf) bool) {
+	if leaves := opaque.Unwrap(s.leaves); leaves != nil {
+		leaves.Ascend(key, visit)
+	}
+}
+
+// descend is like ascend, for the leaves whose last keys are at or below a key, the highest first.
+//
+//go:noinline
+func (s Set) descend(key string, visit func(string, leaf) bool) {
+	if leaves := opaque.Unwrap(s.leaves); leaves != nil {
+		leaves.Descend(key, visit)
 	}
 }
 
@@ -61,16 +75,11 @@ func (s Set) From(first string) iter.Seq[[]byte] {
 // Below yields the keys below end, the highest first. Each key is valid only until the next one is yielded, and must not be changed.
 func (s Set) Below(end string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		leaves := opaque.Unwrap(s.leaves)
-		if leaves == nil {
-			return
-		}
-
 		// A leaf can only be read forward, so its keys are unpacked first.
 		var c cursor
 		var keys [][]byte
 		last, _, _ := s.leafFor(end)
-		leaves.Descend(last, func(_ string, l leaf) bool {
+		s.descend(last, func(_ string, l leaf) bool {
 			keys = keys[:0]
 			for c.reset(l.data); c.next() && string(c.key) < end; {
 				keys = append(keys, slices.Clone(c.key))

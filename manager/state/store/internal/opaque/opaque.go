@@ -2,6 +2,9 @@
 //
 // Go compiles all methods of a generic type again in each package that can reach it, even through unexported fields. With the B-trees as
 // plain fields, that would be half of the work for a small package that imports the store.
+//
+// If a call of a B-tree is inlined into another package, the compiler there assumes that its callback escapes to the heap. On hot paths,
+// make such calls in a function that is not inlined.
 package opaque
 
 import "github.com/tidwall/btree"

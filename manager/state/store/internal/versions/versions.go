@@ -132,7 +132,7 @@ func (s *Set) listOf(kind holdfast.Kind, id string) []*holdfast.StoredVersion {
 // listed yields the versions in the lists whose keys begin with a prefix, in order.
 func (s *Set) listed(prefix string) iter.Seq[*holdfast.StoredVersion] {
 	return func(yield func(*holdfast.StoredVersion) bool) {
-		opaque.Unwrap(s.lists).Ascend(prefix, func(key string, list []*holdfast.StoredVersion) bool {
+		s.ascendLists(prefix, func(key string, list []*holdfast.StoredVersion) bool {
 			if !strings.HasPrefix(key, prefix) {
 				return false
 			}
@@ -144,6 +144,13 @@ func (s *Set) listed(prefix string) iter.Seq[*holdfast.StoredVersion] {
 			return true
 		})
 	}
+}
+
+// ascendLists visits the lists at or above a key, in order. See package opaque for why it must not be inlined.
+//
+//go:noinline
+func (s *Set) ascendLists(key string, visit func(string, []*holdfast.StoredVersion) bool) {
+	opaque.Unwrap(s.lists).Ascend(key, visit)
 }
 
 // first returns the first version whose key begins with a prefix, or nil.
