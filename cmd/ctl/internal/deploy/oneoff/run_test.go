@@ -19,6 +19,7 @@ import (
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
 	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/testsupport/prereq"
 )
 
 const shop = `
@@ -127,6 +128,7 @@ func (s *scene) container() simcluster.Container {
 }
 
 func TestEventsDuringARun(t *testing.T) {
+	prereq.Long(t)
 	for name, test := range map[string]struct {
 		event      func(*scene)
 		code, jobs int
@@ -284,6 +286,7 @@ func (s *scene) checkData(volume string, slot uint64) {
 }
 
 func TestPreferredNode(t *testing.T) {
+	prereq.Long(t)
 	const bind, warning = "--mount type=bind,source=/d,target=/d ", "warning: the command runs on n1"
 	for name, test := range map[string]struct {
 		create, then, node string

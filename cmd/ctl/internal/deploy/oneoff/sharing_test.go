@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/deploy/oneoff"
+	"holdfast/internal/testsupport/prereq"
 )
 
 func TestStoppedServiceWaitsForItsCommand(t *testing.T) {
@@ -27,6 +28,7 @@ func TestStoppedServiceWaitsForItsCommand(t *testing.T) {
 
 // A database has used up its restarts, and a command repairs its volume.
 func TestCrashedServiceWaitsForItsCommand(t *testing.T) {
+	prereq.Long(t)
 	const file = `{volumes: {data: {}}, services: {db: {image: "crashes:1", volumes: ["data:/data"], secrets: [key],
   deploy: {restart_policy: {max_attempts: 1}}}}, secrets: {key: {environment: KEY}}}`
 	const update, create = "service update -d s_db ", "service rm s_db; service create -d --name s_db "

@@ -11,6 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/testsupport/prereq"
 )
 
 const afterMigration = "depends_on: {migrate: {condition: service_completed_successfully}}"
@@ -79,6 +80,7 @@ func skipsOfMigration() map[string]func(*world) outcome {
 }
 
 func TestSkippedMigrationPausesTheUpdate(t *testing.T) {
+	prereq.Long(t)
 	skips := skipsOfMigration()
 	skips["removed and restored"] = inTurn("service rm shop_migrate", "service restore --version 1 shop_migrate")
 	for name, skip := range skips {

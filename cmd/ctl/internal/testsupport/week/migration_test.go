@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/testsupport/prereq"
 )
 
 func migrating(job, web string) string {
@@ -44,6 +45,7 @@ func afterFailedMigration(t *testing.T, file string, test func(w *world)) {
 }
 
 func TestRollbackOfAJobReleasesNoUpdate(t *testing.T) {
+	prereq.Long(t)
 	failing := migrating("two:crash", "two:good")
 	for name, c := range map[string]struct {
 		line, file, want string

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"holdfast/internal/testsupport/prereq"
 )
 
 // part returns a file with one service, which has a network of its own.
@@ -25,6 +27,7 @@ func withParts(t *testing.T, test func(w *world)) {
 }
 
 func TestRollbackToAPartOfAStack(t *testing.T) {
+	prereq.Long(t)
 	for name, c := range map[string]struct{ flag, file string }{
 		"the other part fails":     {" --prune=false", part("db", "db:crash")},
 		"the other part is pruned": {"", part("web", "web:crash")},

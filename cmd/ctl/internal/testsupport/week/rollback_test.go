@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"holdfast/internal/testsupport/prereq"
 )
 
 // rotateAndDeploy rotates the secret, and then deploys a file that has the new content and no other change.
@@ -86,6 +88,7 @@ func (w *world) withVolume(name string) string {
 }
 
 func TestRollbackChangesOnlyTheVolumesOfItsRelease(t *testing.T) {
+	prereq.Long(t)
 	for name, c := range map[string]struct{ first, before, release, after, want string }{
 		"moved before the release": {first: "old", before: "moved", release: "moved", want: "moved"},
 		"added before the release": {before: "moved", release: "moved", want: "moved"},
