@@ -50,10 +50,11 @@ func (w *world) dependenciesFirst(before, after store.ReadTx) string {
 			s.UpdateStatus.GetState() >= api.UpdateStatus_ROLLBACK_STARTED {
 			continue
 		}
-		// A slot keeps its earlier spec while the update waits.
-		hasRun := func(o *api.Task) bool {
-			return o.RunningAt != nil && o.Spec.Equal(&t.Spec) || !t.Spec.Equal(&s.Spec.Task)
+		// A slot keeps its earlier spec while the update waits. So does one that is added, also after a scaling to zero.
+		if !t.Spec.Equal(&s.Spec.Task) {
+			continue
 		}
+		hasRun := func(o *api.Task) bool { return o.RunningAt != nil && o.Spec.Equal(&t.Spec) }
 		d := unmet(before, s)
 		if d != nil && !slices.ContainsFunc(find(before, store.ByServiceID(s.ID)), hasRun) && !w.outlivesDependencies(before, s) {
 			return fmt.Sprintf("%s\nmay start, although it needs %v", describe(t), d)
