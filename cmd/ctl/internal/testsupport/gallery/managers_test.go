@@ -31,7 +31,7 @@ func playManagers(t *testing.T, f form) *stage {
 	)
 	s.editAndLock()
 	s.change(6, "cluster hand-back --yes")
-	s.meanwhile("ui --no-browser")()
+	s.interruptAfter("ui --no-browser", "press Ctrl-C")
 
 	key, err := age.GenerateX25519Identity()
 	if err != nil {

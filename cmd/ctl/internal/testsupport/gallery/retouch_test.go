@@ -124,6 +124,7 @@ func retouchRealValues(text string) string {
 			"CLUSTER ID     REVISION   TIME              VERSION     SIZE        FOLLOWS\n$1   15         $2   $3   $4",
 		},
 		{`(?m)^((?:revision|earlier version|request) +)\d+$`, "${1}1"},
+		{`(?m)^the cluster has no leader: .*an election is under way\nstill trying\n`, ""}, // only if the election is slow
 		{`(SWMTKN-1-|SWMKEY-1-|age1)\S+`, "$1…"},
 	} {
 		text = regexp.MustCompile(r[0]).ReplaceAllString(text, r[1])

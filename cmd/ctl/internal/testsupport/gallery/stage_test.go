@@ -150,6 +150,20 @@ func (s *stage) meanwhile(line string) (interrupt func()) {
 	}
 }
 
+// interruptAfter runs a command until it has printed a text. With real managers on a busy machine, that can take any time.
+func (s *stage) interruptAfter(line, text string) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+
+	watched := &screen{onWrite: func(all string) {
+		if strings.Contains(all, text) {
+			cancel()
+		}
+	}}
+	s.say("This command runs until it is interrupted.")
+	s.record(s.runOn(ctx, watched, line, s.form), 0)
+}
+
 // settle lets a simulated manager finish with what the last command has begun.
 func (s *stage) settle() {
 	if s.dial != nil {
@@ -170,12 +184,15 @@ func (s *stage) record(r result, code int) {
 func (s *stage) run(line string, f form) result { return s.runUntil(s.t.Context(), line, f) }
 
 func (s *stage) runUntil(ctx context.Context, line string, f form) result {
+	return s.runOn(ctx, &screen{}, line, f)
+}
+
+func (s *stage) runOn(ctx context.Context, shared *screen, line string, f form) result {
 	args, err := values.SplitWords(strings.ReplaceAll(line, "$DIR", s.dir))
 	if err != nil {
 		s.t.Errorf("%s: %v", line, err)
 	}
 
-	shared := &screen{}
 	stdout, stderr := &stream{screen: shared}, &stream{screen: shared}
 	streams := cli.Streams{In: strings.NewReader(""), Out: stdout, Err: stderr}
 	if f.width > 0 {
@@ -211,8 +228,9 @@ func isOnlyGroup(cmd *cobra.Command) bool {
 
 // A screen has the lines of both streams, without those that were erased.
 type screen struct {
-	mu   sync.Mutex
-	text string
+	mu      sync.Mutex
+	text    string
+	onWrite func(all string) // may be nil
 }
 
 func (s *screen) String() string {
@@ -237,6 +255,9 @@ func (s *stream) Write(p []byte) (int, error) {
 	s.screen.mu.Lock()
 	defer s.screen.mu.Unlock()
 	s.screen.text += string(p)
+	if s.screen.onWrite != nil {
+		s.screen.onWrite(s.screen.text)
+	}
 	return s.text.Write(p)
 }
 
