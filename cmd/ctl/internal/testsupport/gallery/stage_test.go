@@ -150,9 +150,9 @@ func (s *stage) meanwhile(line string) (interrupt func()) {
 	}
 }
 
-// interruptAfter runs a command until it has printed a text. With real managers on a busy machine, that can take any time.
+// interruptAfter runs a command until it has printed a text. With real managers on a busy machine, that can take many seconds.
 func (s *stage) interruptAfter(line, text string) {
-	ctx, cancel := context.WithCancel(s.t.Context())
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 
 	watched := &screen{onWrite: func(all string) {
@@ -161,7 +161,11 @@ func (s *stage) interruptAfter(line, text string) {
 		}
 	}}
 	s.say("This command runs until it is interrupted.")
-	s.record(s.runOn(ctx, watched, line, s.form), 0)
+	r := s.runOn(ctx, watched, line, s.form)
+	if !strings.Contains(r.screen, text) {
+		s.t.Errorf("ctl %s, %v: it has not printed %q:\n%s", line, s.form, text, r.screen)
+	}
+	s.record(r, 0)
 }
 
 // settle lets a simulated manager finish with what the last command has begun.
