@@ -22,7 +22,7 @@ const (
 	// defaultStopTime is the engine's stop grace period, and stopMargin is the time that it gets on top of that.
 	defaultStopTime, stopMargin = 10 * time.Second, 3 * time.Second
 	reconnectPoll               = time.Second
-	// The pause before an attachment is repeated grows with the task's age, since a large image takes long, too.
+	// The pause before an attachment is repeated grows with the task's time in PREPARING, since a large image takes long, too.
 	minRepeatPause, maxRepeatPause = 20 * time.Second, 5 * time.Minute
 	maxStaleMounts                 = 32
 )
@@ -84,13 +84,23 @@ func (w *world) confirmAt(v *api.Volume, status *api.VolumePublishStatus, now ti
 		if t.NodeID != status.NodeID || !task.Live(t) || t.Status.State != api.TaskState_PREPARING {
 			continue
 		}
-		since, last := store.Time(t.AssignedAt), w.seen.attachedAt[status.NodeID]
+		since, last := preparesSince(t, now), w.seen.attachedAt[status.NodeID]
 		if last.Before(since) || last.After(now) { // a later time is from before the clock was set back
 			last = since
 		}
 		at = earliest(at, last.Add(min(max(last.Sub(since), minRepeatPause), maxRepeatPause)))
 	}
 	return at
+}
+
+// preparesSince returns when a task has begun to prepare, by the leader's clock. The engine's report of that is usually its last change.
+// Its assignment can be much earlier, because it waits for its volumes in between.
+func preparesSince(t *api.Task, now time.Time) time.Time {
+	changed := store.Time(t.Meta.UpdatedAt)
+	if store.IsFuture(changed, now) { // after the clock was set back, only AssignedAt is corrected
+		return store.Time(t.AssignedAt)
+	}
+	return changed
 }
 
 // noteStaleMount records that a volume is detached from a removed node without an unmount.

@@ -189,3 +189,29 @@ func TestEachNodeHasItsOwnPauses(t *testing.T) {
 		}
 	}
 }
+
+// A task can wait for its volume for hours, for example while the volume's last node is down. That must not delay the first repair.
+func TestPausesCountFromPreparing(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		assigned, attached, clock, want time.Duration // from when the task began to prepare
+	}{
+		"the task has not waited":      {assigned: -time.Second, attached: -time.Second, want: minRepeatPause},
+		"the task has waited for long": {assigned: -time.Hour, attached: -time.Second, want: minRepeatPause},
+		"it was repeated once":         {assigned: -time.Hour, attached: time.Minute, clock: time.Minute, want: 2 * time.Minute},
+		"it has prepared for long":     {assigned: -time.Hour, attached: time.Hour, clock: time.Hour, want: time.Hour + maxRepeatPause},
+		"the clock was set back":       {assigned: -day, attached: -time.Second, clock: -day, want: -day + minRepeatPause},
+	} {
+		t.Run(name, func(t *testing.T) {
+			prepares := func(t *api.Task) {
+				t.Status.State, t.AssignedAt = api.TaskState_PREPARING, store.Timestamp(now.Add(c.assigned))
+			}
+			tx := newStore(t, on("a", attached), user(1, "a", prepares)).Root()
+
+			r := step(tx, "v", now.Add(c.clock), sightings{attachedAt: map[string]time.Time{"a": now.Add(c.attached)}})
+			if got := r.next.Sub(now); got != c.want {
+				t.Errorf("the volume is attached again after %v, want %v", got, c.want)
+			}
+		})
+	}
+}

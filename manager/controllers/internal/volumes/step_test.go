@@ -37,7 +37,7 @@ func newStore(t *testing.T, changes ...change) *store.MemoryStore {
 	for _, change := range changes {
 		change(s)
 	}
-	memory := storetest.New(t)
+	memory := storetest.NewLoop(t, store.Options{Clock: func() time.Time { return now }}).Store
 	_, err := memory.Update(t.Context(), func(tx *store.Tx) error {
 		var errs []error
 		collect := func(_ any, err error) { errs = append(errs, err) }
