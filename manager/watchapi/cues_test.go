@@ -49,7 +49,11 @@ func randomSelector(r *rand.Rand, kind holdfast.Kind) holdfast.Selector {
 
 // changeLabeled creates, renames, relabels or removes one of a few resources and services.
 func changeLabeled(r *rand.Rand, tx *store.Tx) error {
-	id := pick(r, "widget-1", "Widget-2", "gadget-1", "service-1", "service-2")
+	return changeLabeledObject(r, tx, pick(r, "widget-1", "Widget-2", "gadget-1", "service-1", "service-2"))
+}
+
+// changeLabeledObject does that to the object with an ID, which begins with its kind.
+func changeLabeledObject(r *rand.Rand, tx *store.Tx, id string) error {
 	a := api.Annotations{Name: pick(r, "a", "ab", "Abc", "b", "ba"), Labels: randomLabels(r, "", "a", "b")}
 	kind, _, _ := strings.Cut(id, "-")
 	table, o := store.Resources.AnyTable, state.Object(&api.Resource{ID: id, Kind: kind, Annotations: a})

@@ -63,6 +63,13 @@ func (g *group) setInterest() {
 	}
 }
 
+// interestOf returns the changes that may concern one watcher.
+func interestOf(w *watcher) store.Interest {
+	var alone group
+	alone.add(w)
+	return alone.interest
+}
+
 // values returns the exact values that the watchers select. It stops once there are more than maxValues.
 func (m *members) values(kind holdfast.Kind) (all []store.Value) {
 	for index, byValue := range m.exact {
@@ -128,9 +135,9 @@ func (m *members) remove(one member) {
 
 // dispatch adds the events of a revision to the watchers that it concerns. It returns the watchers that got their
 // first ones, in the order of their IDs.
-func (g *group) dispatch(e store.Entry) []*watcher {
+func (g *group) dispatch(e store.Entry, large *largeRevisions) []*watcher {
 	var touched []*watcher
-	for i, plain := range e.Changes() {
+	for i, plain := range large.changes(e, g.interest) {
 		g.changes++
 		m := g.tables[plain.Kind]
 		if m == nil {

@@ -106,6 +106,7 @@ type Server struct {
 	streams  budget
 	watchers budget
 	cues     cueUsers
+	large    largeRevisions
 }
 
 var _ holdfast.WatchServer = (*Server)(nil)

@@ -168,7 +168,7 @@ func (w *stream) follow() (moved bool, err error) {
 		return true, w.skipCompacted(err)
 	}
 	for _, e := range entries {
-		for touched := w.group.dispatch(e); len(touched) > 0; {
+		for touched := w.group.dispatch(e, &w.server.large); len(touched) > 0; {
 			n := 1
 			for n < len(touched) && touched[n].gets(touched[0]) {
 				n++
@@ -214,8 +214,9 @@ func (w *stream) catchUp(one *watcher) error {
 	if err != nil {
 		return w.cancel(one, err)
 	}
+	interest := interestOf(one)
 	for _, e := range entries {
-		one.read(e)
+		one.read(e, w.server.large.changes(e, interest))
 		if err := w.sendEvents(e, one); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package watchapi
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"holdfast/api/holdfast"
@@ -137,9 +138,9 @@ func (w *watcher) setActions(actions []holdfast.Action) error {
 	return nil
 }
 
-// read adds the events of a revision.
-func (w *watcher) read(e store.Entry) {
-	for i, c := range e.Changes() {
+// read adds the events for some changes of a revision.
+func (w *watcher) read(e store.Entry, changes iter.Seq2[int, state.Change]) {
+	for i, c := range changes {
 		for _, t := range w.tables {
 			if t.Table.Kind() == c.Kind {
 				w.see(&change{Change: c, encoded: e.Encoded(i)}, t)

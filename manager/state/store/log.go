@@ -204,6 +204,9 @@ type Entry struct{ e *changelog.Entry }
 // Revision returns the entry's revision.
 func (e Entry) Revision() uint64 { return e.e.Revision }
 
+// Len returns the number of the entry's changes, without decoding them.
+func (e Entry) Len() int { return len(e.e.Changes) }
+
 // Changes returns the entry's changes. They are shared with the log and must not be changed.
 func (e Entry) Changes() []state.Change { return e.e.Decoded() }
 
