@@ -75,19 +75,48 @@ func changeLabeledObject(r *rand.Rand, tx *store.Tx, id string) error {
 	return err
 }
 
-// concerned returns the revisions after one in which a scan of the log finds a change for a selector.
-func (f *fixture) concerned(create *holdfastCreate, after uint64) (revisions []uint64) {
-	filter, err := query.Select(store.TableOf(create.Kinds[0]), "selector", &create.Selector)
-	if err != nil {
-		f.t.Fatal(err)
+// scanned returns the revision and the ID of each change after a revision that a scan of the log finds for a watcher.
+func (f *fixture) scanned(create *holdfastCreate, after uint64) (all []string) {
+	filters := map[holdfast.Kind]query.Filter{}
+	for _, kind := range create.Kinds {
+		filter, err := query.Select(store.TableOf(kind), "selector", &create.Selector)
+		if err != nil {
+			f.t.Fatal(err)
+		}
+		filters[kind] = filter
 	}
+
 	log := f.store.Log()
 	for r := range log.Between(after, log.Revision()) {
-		if c := r.Changes[0]; c.Kind == create.Kinds[0] && (filter.Matches(c.Old) || filter.Matches(c.New)) {
-			revisions = append(revisions, r.Revision)
+		for _, c := range r.Changes {
+			if filter, ok := filters[c.Kind]; ok && (filter.Matches(c.Old) || filter.Matches(c.New)) {
+				all = append(all, fmt.Sprint(r.Revision, " ", c.Object().GetID()))
+			}
 		}
 	}
-	return revisions
+	return all
+}
+
+// compareWithScan checks that each stream has got exactly the events that a scan finds, and returns their number.
+func (f *fixture) compareWithScan(seed uint64, streams map[*watching]*holdfastCreate, after uint64) (events int) {
+	for w, create := range streams {
+		w.progress(1)
+		var got []string
+		for m := w.next(); m.GetProgress() == nil; m = w.next() {
+			isStart := create.Start != nil && (m.GetCreated() != nil || m.GetSynced() != nil) // of a watcher that has caught up
+			if !isStart && len(m.GetEvents().GetEvents()) == 0 {
+				f.t.Fatalf("seed %d: %v gets %v", seed, create, m)
+			}
+			for _, e := range m.GetEvents().GetEvents() {
+				got = append(got, fmt.Sprint(m.Revision, " ", e.Object.GetResource().GetID(), e.Object.GetService().GetID()))
+			}
+		}
+		if want := f.scanned(create, after); !slices.Equal(got, want) {
+			f.t.Fatalf("seed %d: %v gets %v, want %v", seed, create, got, want)
+		}
+		events += len(got)
+	}
+	return events
 }
 
 // Every stream is asleep before each change, so a missed wake-up would lose an event.
@@ -113,17 +142,7 @@ func TestSleepingWatchersMissNothing(t *testing.T) {
 			}
 			synctest.Wait()
 
-			for w, create := range streams {
-				w.progress(1)
-				var got []uint64
-				for m := w.next(); m.GetProgress() == nil; m = w.next() {
-					got = append(got, m.Revision)
-				}
-				if want := f.concerned(create, start); !slices.Equal(got, want) {
-					t.Fatalf("seed %d: %v gets the revisions %v, want %v", seed, create, got, want)
-				}
-				events += len(got)
-			}
+			events += f.compareWithScan(seed, streams, start)
 		})
 	}
 	if events < 1000 {

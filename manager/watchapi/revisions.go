@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// fewChanges is the size up to which a revision is cheaper to scan than to index.
+	// fewChanges is the size up to which a revision is scanned, so that ordinary writes cause no index and take no lock here.
 	fewChanges = 8
 	// indexSlots is how far apart streams can be, in revisions, before they displace each other's indexes.
 	indexSlots = 256

@@ -3,15 +3,12 @@ package watchapi_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/manager/query"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/watchapi"
 )
@@ -24,31 +21,6 @@ func changeManyLabeled(r *rand.Rand, tx *store.Tx) error {
 		}
 	}
 	return nil
-}
-
-// scanned returns the revision and the ID of each change that a scan of the log finds for a watcher.
-func (f *fixture) scanned(create *holdfastCreate, after uint64) (all []string) {
-	log := f.store.Log()
-	for r := range log.Between(after, log.Revision()) {
-		for _, c := range r.Changes {
-			filter, err := query.Select(store.TableOf(c.Kind), "selector", &create.Selector)
-			if slices.Contains(create.Kinds, c.Kind) && err == nil && slices.ContainsFunc([]state.Object{c.Old, c.New}, filter.Matches) {
-				all = append(all, fmt.Sprint(r.Revision, " ", c.Object().GetID()))
-			}
-		}
-	}
-	return all
-}
-
-// delivered returns the same for the events that the first watcher of a stream has got so far.
-func (w *watching) delivered() (all []string) {
-	w.progress(1)
-	for m := w.next(); m.GetProgress() == nil; m = w.next() {
-		for _, e := range m.GetEvents().GetEvents() {
-			all = append(all, fmt.Sprint(m.Revision, " ", e.Object.GetResource().GetID(), e.Object.GetService().GetID()))
-		}
-	}
-	return all
 }
 
 // A watcher gets the same events from large revisions as a scan finds, whether it follows them or catches up with them.
@@ -75,13 +47,7 @@ func TestLargeRevisionsHideNothing(t *testing.T) {
 			}
 			synctest.Wait()
 
-			for w, create := range streams {
-				got := w.delivered()
-				if want := f.scanned(create, start); !slices.Equal(got, want) {
-					t.Fatalf("seed %d: %v gets %v, want %v", seed, create, got, want)
-				}
-				events += len(got)
-			}
+			events += f.compareWithScan(seed, streams, start)
 		})
 	}
 	if events < 1000 {
