@@ -52,7 +52,7 @@ func (s *execSite) checkCommands(i int) {
 	}
 	s.expect(exec+s.task(i)+" /app cat <data | wc -c", 0, "^0\n$") // without -i
 	s.expect(exec+s.task(i)+" sh; echo $?", 0, "(?s)not found.*If the image has no shell.*\n12[67]\n$")
-	task := s.engines[i].must("ps", "--filter", "name=web", "--format", `{{.Label "com.docker.swarm.task.id"}}`)
+	task := s.engines[i].must("ps", "--filter", "name=^web", "--format", `{{.Label "com.docker.swarm.task.id"}}`)
 	s.expect("ctl task exec "+task+" /app false", 1, "^false ")
 }
 
@@ -75,7 +75,7 @@ func (s *execSite) checkTerminal(i int) {
 // with the same code, and leave the command running. The commands run as different users, so docker top can show both.
 func (s *execSite) checkDetach(i int) {
 	e := s.engines[i]
-	id := e.must("ps", "--quiet", "--filter", "name=web")
+	id := e.must("ps", "--quiet", "--filter", "name=^web")
 	docker := s.inTerminal("docker", "--host", "unix://"+e.dir+"/docker.sock", "exec", "-it", "-u", "54321", id, "/app", "converse")
 	docker.types("\x10\x11", "")
 	docker.ends(`heard ready\s+(read escape sequence\s+)?$`, 1) // the CLI of 20.10 prints nothing
@@ -110,8 +110,8 @@ func (s *execSite) checkCopies(i int) {
 
 // checkDocker uses the docker CLI at a manager's socket.
 func (s *execSite) checkDocker(i int) {
-	id := s.engines[i].must("ps", "--quiet", "--filter", "name=web")
-	name := s.engines[i].must("ps", "--filter", "name=web", "--format", "{{.Names}}")
+	id := s.engines[i].must("ps", "--quiet", "--filter", "name=^web")
+	name := s.engines[i].must("ps", "--filter", "name=^web", "--format", "{{.Names}}")
 	s.expect("docker exec -u 12 -e GREETING=hello "+name+" /app describe 2>err; echo $?; cat err", 0, "^12 / hello <nil>\n7\non stderr$")
 	s.expect("docker exec -i "+id+" /app cat <data | cmp - data", 0, "^$")
 	s.expect("docker exec -d "+id+" /app after 1h", 0, "^$")

@@ -148,7 +148,7 @@ func (m *migration) unchanged() {
 	worker := fmt.Sprint("worker", len(m.engines))
 	m.run([]step{
 		{soon, `docker service update --detach --replicas 1 --constraint-add node.hostname==` + worker + ` idle`, `^idle$`},
-		{soon, `on ` + worker + ` docker logs $(on ` + worker + ` docker ps -q --filter name=idle)`, `^later hidden`},
+		{soon, `on ` + worker + ` docker logs $(on ` + worker + ` docker ps -q --filter name=^idle)`, `^later hidden`},
 		{works, `docker service update --detach --replicas 0 --constraint-rm node.hostname==` + worker + ` idle`, `^idle$`},
 		{soon, `running idle`, `^$`},
 		{soon, `docker node ls --format '{{.Status}}' | sort -u`, `^Ready$`},
