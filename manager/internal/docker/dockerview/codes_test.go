@@ -6,7 +6,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/model/errcode"
 	"holdfast/internal/orchestration/taskreason"
 )
 
@@ -25,27 +24,6 @@ func TestDockersWordsDoNotDependOnOurs(t *testing.T) {
 		e.Msg = "has other words now"
 		if code, text := Error(e); code != wantCode || strings.ReplaceAll(text, e.Error(), own) != want {
 			t.Errorf("%s: got %v %q after a rewording, and %q before", own, code, text, want)
-		}
-	}
-}
-
-// The messages are those of release 0.4.0.
-func TestReleasedErrors(t *testing.T) {
-	for message, want := range map[string]*errkind.Error{
-		"name conflicts with an existing object: web is x1":                    errcode.NameTaken.New("web", "x1"),
-		"has 600000 bytes, must be smaller than 512000":                        errcode.DataTooLarge.New(600000, 512000),
-		"secret x1 (key) not found":                                            errcode.DataNotFound.New("secret", "x1", "key"),
-		"configs a and b use the same file /c d":                               errcode.FileConflict.New("config", "a", "b", "/c d"),
-		"the services a, b publish ports through it":                           errcode.IngressInUse.New("a, b", "a"),
-		"there already is an ingress network: in (x1)":                         errcode.IngressExists.New("in", "x1"),
-		"port 80/tcp is already in use by service web (x1) as an ingress port": errcode.PortInUse.New(80, "tcp", "web", "x1", "an ingress port"),
-		`"A\"" is not a valid image reference: bad`:                            errcode.InvalidImage.New(`A"`, "bad"),
-		`must be default, is "x"`:                                              errcode.WrongClusterName.New("default", "x"),
-		"is 1m0s, must be at least 1h0m0s":                                     errcode.TooShort.New("1m0s", "1h0m0s"),
-	} {
-		code, args := parseError(message)
-		if wantCode, wantArgs := want.Code(); string(code) != wantCode || strings.Join(args, "|") != strings.Join(wantArgs, "|") {
-			t.Errorf("%s: got %s %q, want %s %q", message, code, args, wantCode, wantArgs)
 		}
 	}
 }

@@ -8,33 +8,31 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
 )
 
 func TestError(t *testing.T) {
-	refusal := func(object, msg string) *errkind.Error {
-		return errkind.New(errkind.Refused, "%s", msg).On(object, "x")
-	}
 	for _, c := range []struct {
 		err  error
 		code codes.Code
 		text string
 	}{
 		{errors.New("broken"), codes.Internal, "broken"},
-		{refusal("service", "is busy").WithHint("wait"), refused, "service x: is busy; wait"},
-		{errkind.New(errkind.NotFound, "not found").On("node", "x"), codes.NotFound, "node x not found"},
+		{errkind.New(errkind.Refused, "is busy").On("service", "x").WithHint("wait"), refused, "service x: is busy; wait"},
+		{errcode.NotFound.New().On("node", "x"), codes.NotFound, "node x not found"},
 		{errkind.New(errkind.OutOfSequence, "has changed").On("node", "x"), codes.Unknown, "update out of sequence: node x: has changed"},
-		{refusal("secret", "is in use by the services a"), invalid, "secret 'x' is in use by the following service: a"},
-		{refusal("config", "is in use by the services a, b"), invalid, "config 'x' is in use by the following services: a, b"},
-		{refusal("network", "is in use by the tasks a.1").WithHint("wait"), refused, "network x is in use by task a.1; wait"},
-		{refusal("volume", "is in use by the services a"), refused, "volume x: is in use by the services a"},
-		{refusal("node", "is not down"), refused, "node x is not down and can't be removed"},
+		{errcode.UsedByService.New("a").On("secret", "x"), invalid, "secret 'x' is in use by the following service: a"},
+		{errcode.UsedByServices.New("a, b").On("config", "x"), invalid, "config 'x' is in use by the following services: a, b"},
+		{errcode.UsedByTasks.New("a.1").On("network", "x").WithHint("wait"), refused, "network x is in use by task a.1; wait"},
+		{errcode.UsedByService.New("a").On("volume", "x"), refused, "volume x: is in use by the services a"},
+		{errcode.NodeNotDown.New().On("node", "x"), refused, "node x is not down and can't be removed"},
 		{
-			errkind.Field("spec.task.container.mounts[12].target", "/a is mounted twice").On("service", "x"),
+			errcode.MountedTwice.At("spec.task.container.mounts[12].target", "/a").On("service", "x"),
 			invalid, "ContainerSpec: duplicate mount point: /a",
 		},
 		{
-			errkind.Field("spec.annotations.name", "cannot be changed from x to y").On("service", "x"),
+			errcode.ImmutableValue.At("spec.annotations.name", "x", "y").On("service", "x"),
 			codes.Unimplemented, "renaming services is not supported: service x: spec.annotations.name: cannot be changed from x to y",
 		},
 	} {

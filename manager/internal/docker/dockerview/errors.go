@@ -19,8 +19,8 @@ func Error(err error) (codes.Code, string) {
 	if !ok {
 		return code, text
 	}
-	own, args := codeOf(e)
-	if w, found := wordingOf(e, own); found {
+	own, args := e.Code()
+	if w, found := wordingOf(e, errcode.Code(own)); found {
 		code, text = w.code, errcode.Expand(w.text, args, "{object}", e.Object, "{id}", e.ID, ownText, text)
 	} else if e.Kind == errkind.OutOfSequence { // Docker's tools repeat a change when they see these words
 		code, text = codes.Unknown, outOfSequence+text
@@ -29,19 +29,6 @@ func Error(err error) (codes.Code, string) {
 		text += "; " + e.Hint
 	}
 	return code, text
-}
-
-// codeOf returns the code of an error, and its arguments.
-func codeOf(e *errkind.Error) (errcode.Code, []string) {
-	if code, args := e.Code(); code != "" {
-		return errcode.Code(code), args
-	}
-	switch e.Kind {
-	case errkind.NotFound, errkind.OutOfSequence, errkind.Invalid, errkind.Refused, errkind.Exists, errkind.Limit:
-		return parseError(e.Msg)
-	default: // no error of another kind had a wording
-		return "", nil
-	}
 }
 
 // ownText stands for Holdfast's text in a wording.
