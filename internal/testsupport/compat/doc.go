@@ -49,6 +49,16 @@
 //     certificate. The test imports the swarm's next change.
 //   - follower (0.2.0): The state directory of such a manager in 0.2.0, which joined the Docker swarm with a vote. The test imports the
 //     swarm's next change.
+//   - staggered (0.2.0): The state directories of three managers whose engine runs tasks. One was stopped so early that it needs a
+//     snapshot, one was killed, and the leader has a write that it could not commit. The test starts them together. It checks that they
+//     reach the newest format with equal states, that they know the earlier requests, and that no task changes.
+//   - held (0.8.0): A cluster with running tasks that 0.3.0 created and held at format 2, and that 0.8.0 has written to since. The test
+//     checks that the format stays until it releases the hold, and that no task changes. It then writes as it does for plain.
+//   - passphrase-backup (0.2.0 and 0.8.0): A backup, and the file with its passphrase. The test is that of backup.
+//   - marked-passphrase-backup (0.2.0): Such a backup, whose passphrase file begins with a byte order mark.
+//
+// The script scripts/fixtures/write-earlier.sh wrote the last four, and the fixtures of 0.1.0. Release 0.1.0 has plain, locked and backup.
+// The expected contents of all these were read with the code of 0.8.0. The script write.sh wrote the other fixtures.
 //
 // Each fixture consists of two files. NAME.tar.gz contains the stored data. NAME.json.gz contains the values that the release's own
 // binaries read from that data, including the data of secrets. The tests in manager check that the current code reads the same values. They
