@@ -74,7 +74,7 @@ type Options struct {
 	// OnWrite, if set, is called before each attempt of a write, in the caller's goroutine. The managers' logs have the same request ID.
 	OnWrite func(requestID, method, endpoint string)
 	// OnStale, if set, is called when a manager that has no leader, or is behind it, answers a read with the context of ReadLocal. It may
-	// be called several times for one read, and from several goroutines. Managers of release 0.7.0 and earlier do not report this.
+	// be called several times for one read, and from several goroutines.
 	OnStale func()
 	// Dial replaces the function that connects to an endpoint. It is for tests.
 	Dial func(ctx context.Context, endpoint string) (net.Conn, error)

@@ -29,7 +29,7 @@ func isRefusal(err error) bool {
 // AwaitsCertificate reports whether a call has failed only because the certificate has expired or its CA was rotated, and the client has a
 // file from which it will read the next one. A revoked certificate does not count.
 func (c *Client) AwaitsCertificate(err error) bool {
-	isIn := func(text string) bool { return strings.Contains(err.Error(), text) } // managers of all releases use these words
+	isIn := func(text string) bool { return strings.Contains(err.Error(), text) }
 	return c.certificate.file != "" && errkind.Is(err, errkind.NotAllowed) &&
 		slices.ContainsFunc([]string{textRefused, wire.CertificateExpired, wire.CertificateRetired}, isIn)
 }
@@ -153,17 +153,8 @@ func (l *call) describe(saidNoLeader bool) string {
 	return strings.Join(reasons, "; ")
 }
 
-// reason returns the text of an error. Managers of release 0.7.0 and earlier quote gRPC if they cannot connect to their leader, and reason
-// keeps only the cause of that.
+// reason returns the text of an error.
 func reason(err error) string {
-	text := errkind.FromStatus(err).Error()
-	if _, cause, ok := strings.Cut(text, "Error while dialing: "); ok {
-		if _, why, ok := strings.Cut(cause, ": connect: "); ok {
-			cause = why // the address is already in the message
-		}
-		return strings.TrimSuffix(cause, `"`)
-	}
-
 	// A manager that notices the deadline first sends Go's text for it.
-	return strings.ReplaceAll(text, context.DeadlineExceeded.Error(), "no answer in time")
+	return strings.ReplaceAll(errkind.FromStatus(err).Error(), context.DeadlineExceeded.Error(), "no answer in time")
 }

@@ -54,7 +54,7 @@ func (c *Client) trySchema(ctx context.Context, kind string, schema *api.Schema)
 		return e, nil
 	}
 
-	// The managers check this too, but only from cluster format 7, and only for callers who may change the schema.
+	// The managers check this too, but only for callers who may change the schema.
 	if err := schemaversion.CheckChange(e.Schema, schema); err != nil {
 		return nil, errkind.Naming(err, "extension", e.Annotations.Name)
 	}
@@ -92,7 +92,7 @@ func schemaJSON(s *api.Schema) *types.Any {
 // SetMaxVersions limits how many earlier versions each resource of a kind keeps, and returns the kind's extension, which must exist. The
 // cluster's own limit still applies, and 0 leaves only that one. A resource loses its surplus versions at its next change.
 //
-// It needs cluster format 7. It writes nothing if the kind has this limit already, so any caller may then call it.
+// It writes nothing if the kind has this limit already, so any caller may then call it.
 func (c *Client) SetMaxVersions(ctx context.Context, kind string, versions uint64) (*api.Extension, error) {
 	return changeExtension(func() (*api.Extension, error) {
 		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})

@@ -118,7 +118,7 @@ func (e *Error) WithCode(code string, args ...string) *Error {
 }
 
 // Code returns a word that identifies the error whatever its message says, such as "NAME_TAKEN", and the values that the message names.
-// It returns "" for an error that has no code. Managers of release 0.4.0 and earlier send none.
+// It returns "" for an error that has no code.
 func (e *Error) Code() (code string, args []string) {
 	if e.args != "" && json.Unmarshal([]byte(e.args), &args) != nil {
 		return "", nil

@@ -14,7 +14,7 @@ import (
 type Database struct{}
 
 func TestGuideOnOwners(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		ctx, tenants := f.ctx, f.open("tenant")
 		check(t, tenants.Create(ctx, item{Name: "acme"}))
 		databases, opening := typed.Open[Database](ctx, f.c, "database")

@@ -29,8 +29,8 @@ type Handler[T any] struct {
 	Reconcile func(ctx context.Context, item Item[T]) error
 
 	// Finalizer is the name under which the controller holds up the removal of items, until Cleanup has succeeded. The controller stores
-	// it in each item before the first Reconcile, which raises the item's generation. It needs cluster format 7. Give each controller of
-	// a table its own finalizer. Items with a time to live or a session cannot have one, so they are reconciled, but never cleaned up.
+	// it in each item before the first Reconcile, which raises the item's generation. Give each controller of a table its own finalizer.
+	// Items with a time to live or a session cannot have one, so they are reconciled, but never cleaned up.
 	// While the managers refuse the finalizer, as they do if it is not a valid name for an item, the item fails without a Reconcile.
 	//
 	// A controller touches no other finalizer. If you rename or drop this one, the old name stays in the items, and blocks their removal.

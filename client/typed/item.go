@@ -27,13 +27,13 @@ type Item[T any] struct {
 	TTL   time.Duration
 	Value T
 	// Session is the ID of the Session that the item belongs to, or empty. The cluster removes the item soon after the session has ended.
-	// A write that joins a session which has ended fails with errkind.Refused. It needs cluster format 4.
+	// A write that joins a session which has ended fails with errkind.Refused.
 	Session string
 	// Owner is the KIND/NAME of the item that owns this one, or empty. The owner must exist, and its deletion deletes this item first.
-	// Put keeps the stored owner if this is empty, and Update can clear it. It needs cluster format 7.
+	// Put keeps the stored owner if this is empty, and Update can clear it.
 	Owner string
 	// Finalizers names the cleanups that must be done before the item is removed. Put keeps the stored ones if this is empty, and
-	// Update can clear them. It needs cluster format 7.
+	// Update can clear them.
 	Finalizers []string
 
 	// The cluster sets the following fields, and writes ignore them. They are empty for an item that the current transaction has created.

@@ -146,9 +146,6 @@ func (l *lease) renewOnce(ctx context.Context) error {
 	if err != nil {
 		return own.explain(err)
 	}
-	if !l.fence.admits(reply.Version) || l.fence.isInherited(l.c) { // a leader of an earlier release ignores the precondition
-		return l.fence.refusal()
-	}
 	l.renewed = sent
 	l.ttl, err = types.DurationFromProto(reply.TTL) // an update may have changed it
 	return err
@@ -178,8 +175,6 @@ func (l *lease) awaitRemovals(ctx context.Context) error {
 	for {
 		left, err := l.c.Objects().List(ctx, &holdfast.ListRequest{Kind: resources, Selector: members, CountOnly: true})
 		switch {
-		case errkind.Is(err, errkind.Invalid): // a manager of an earlier release, so no item can belong to a session
-			return nil
 		case err != nil || left.Remaining == 0:
 			return err
 		case !pause(ctx, removalPause):

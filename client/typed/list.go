@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"math"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -92,25 +91,14 @@ func (t *Table[T]) Count(ctx context.Context, selector string, bounds ...Bound) 
 		_, err = t.list(ctx, request, func(*api.Resource) bool { n++; return true })
 		return n, err
 	}
-	// A manager of an earlier release would ignore an end name. So the items from that name on are counted too, and subtracted.
-	read := &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{countFrom(request, request.StartName)}}
-	if request.EndName != "" {
-		read.Operations = append(read.Operations, countFrom(request, request.EndName))
-	}
-	counts, err := t.c.Objects().Read(ctx, read)
-	if err != nil {
-		return 0, withoutRequestPath(err)
-	}
-	total := counts.Results[0].GetList().GetRemaining()
-	for _, beyond := range counts.Results[1:] {
-		total -= min(total, beyond.GetList().GetRemaining())
-	}
-	return int(min(total, uint64(request.Limit))), nil //nolint:gosec // a count
-}
 
-func countFrom(list *holdfast.ListRequest, name string) *holdfast.ReadOperation {
-	count := &holdfast.ListRequest{Kind: resources, Selector: list.Selector, Sort: list.Sort, StartName: name, CountOnly: true}
-	return &holdfast.ReadOperation{Op: &holdfast.ReadOperation_List{List: count}}
+	count, err := t.c.Objects().List(ctx, &holdfast.ListRequest{
+		Kind: resources, Selector: request.Selector, Sort: request.Sort, StartName: request.StartName, EndName: request.EndName, CountOnly: true,
+	})
+	if err != nil {
+		return 0, err
+	}
+	return int(min(count.Remaining, uint64(request.Limit))), nil //nolint:gosec // a count
 }
 
 // request returns a list as a request, whose Limit is that of the whole list.
@@ -154,7 +142,7 @@ func list(ctx context.Context, c *client.Client, first *holdfast.ListRequest, ea
 			return 0, err
 		}
 		for _, o := range page.Objects {
-			if r := o.GetResource(); isBeyond(first, r) || !each(r) {
+			if !each(o.GetResource()) {
 				return page.Revision, nil
 			}
 		}
@@ -164,11 +152,6 @@ func list(ctx context.Context, c *client.Client, first *holdfast.ListRequest, ea
 		}
 		ctx = client.ReadAtLeast(ctx, page.Revision) // the token has the revision
 	}
-}
-
-// isBeyond reports whether a resource is at or after the end name of a list. A manager of an earlier release ignores that name.
-func isBeyond(request *holdfast.ListRequest, r *api.Resource) bool {
-	return request.EndName != "" && keyFor(r).name >= strings.ToLower(request.EndName)
 }
 
 // justAfter returns a bound between a name and the next valid one.

@@ -219,7 +219,7 @@ func TestSessionsEndWithTheirIncarnation(t *testing.T) {
 	for _, s := range []*typed.Session{session, hold} {
 		want(t, errors.Is(f.Create(s.Fence(ctx), item{Name: "late"}), typed.ErrLost), true)
 	}
-	_, err = f.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: session.ID()}) // as a client of an earlier release does
+	_, err = f.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: session.ID()}) // without a fence
 	wantError(t, err, errkind.Refused, "the cluster was restored")
 	<-hold.Context().Done()
 	want(t, errors.Is(context.Cause(hold.Context()), typed.ErrLost), true)

@@ -16,11 +16,11 @@ import (
 	"holdfast/test/managertest"
 )
 
-// withSimulatedManager runs a test in a bubble, against a manager with a cluster format.
-func withSimulatedManager(t *testing.T, format uint32, test func(*testing.T, *fixture)) {
+// withSimulatedManager runs a test in a bubble, against a simulated manager.
+func withSimulatedManager(t *testing.T, test func(*testing.T, *fixture)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c, err := client.New(client.Options{Endpoints: []string{"unix:///manager"}, Dial: managertest.NewInFormat(t, format).Dial})
+		c, err := client.New(client.Options{Endpoints: []string{"unix:///manager"}, Dial: managertest.New(t).Dial})
 		check(t, err)
 		t.Cleanup(func() { check(t, c.Close()) })
 
@@ -90,7 +90,7 @@ func TestTransactionOrdersOwners(t *testing.T) {
 	} {
 		for order, rename := range orders {
 			t.Run(name+", "+order, func(t *testing.T) {
-				withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+				withSimulatedManager(t, func(t *testing.T, f *fixture) {
 					_, err := f.transact(rename.Replace(c.before))
 					check(t, err)
 
@@ -107,7 +107,7 @@ func TestTransactionOrdersOwners(t *testing.T) {
 
 // Any forest can be created in one transaction, and removed in another, whatever the order of the calls.
 func TestTransactionsOfRandomForests(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		for seed := range uint64(30) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			names := random.Perm(8)
@@ -130,7 +130,7 @@ func TestTransactionsOfRandomForests(t *testing.T) {
 }
 
 func TestTransactionsThatBreakRulesOfOwners(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		_, err := f.transact("+a +b<a")
 		check(t, err)
 
@@ -147,7 +147,7 @@ func TestTransactionsThatBreakRulesOfOwners(t *testing.T) {
 }
 
 func TestChangesBeforeADelete(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		f.add("door")
 		check(t, typed.Atomically(f.ctx, f.c, func(ctx context.Context) error {
 			check(t, f.Update(ctx, "door", func(w *item) error { w.Finalizers, w.Value.Color = []string{"cloud"}, "blue"; return nil }))
@@ -170,7 +170,7 @@ func TestChangesBeforeADelete(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		f.addJSON("door", `{"count":"many"}`) // a value that cannot be decoded must not block its release
 		check(t, f.Put(f.ctx, item{Name: "gate", Finalizers: []string{"cloud", "dns"}}))
 		door, _ := f.Get(f.ctx, "door")
@@ -188,17 +188,8 @@ func TestRelease(t *testing.T) {
 	})
 }
 
-func TestOwnersNeedTheirFormat(t *testing.T) {
-	withSimulatedManager(t, 6, func(t *testing.T, f *fixture) {
-		f.add("house")
-		const refusal = "need cluster format 7"
-		wantError(t, f.Create(f.ctx, item{Name: "door", Owner: "widget/house"}), errkind.Refused, refusal)
-		wantError(t, f.Put(f.ctx, item{Name: "house", Finalizers: []string{"cloud"}}), errkind.Refused, refusal)
-	})
-}
-
 func TestPutRepairsAnItemThatIsBeingDeleted(t *testing.T) {
-	withSimulatedManager(t, 7, func(t *testing.T, f *fixture) {
+	withSimulatedManager(t, func(t *testing.T, f *fixture) {
 		loose, err := typed.Open[string](f.ctx, f.c, "widget")
 		check(t, err)
 		check(t, loose.Create(f.ctx, typed.Item[string]{Name: "door", Value: "not a widget", Finalizers: []string{"cloud"}}))

@@ -11,9 +11,6 @@ import (
 	"holdfast/internal/model/kinds"
 )
 
-// putFormat is the first cluster format whose managers all know the operation put.
-const putFormat = 7
-
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
 // fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
 // A Controller ignores a change of only the status, so use Update for an item whose status a controller writes.
@@ -60,7 +57,7 @@ func (t *Table[T]) mayPutBlindly(ctx context.Context, r *api.Resource) bool {
 
 	// An earlier call with the caller's request ID may still be on its way, and only the client's own retries are marked as such.
 	hasOwnID := client.RequestID(ctx) != ""
-	return transactionIn(ctx) == nil && t.c.Format() >= putFormat && k.name != "" && !standsForSession && !hasOwnID
+	return transactionIn(ctx) == nil && k.name != "" && !standsForSession && !hasOwnID
 }
 
 // putBlindly lets the leader create or replace a resource.

@@ -27,9 +27,6 @@ func (t *Table[T]) Renew(ctx context.Context, name string) error {
 		}
 		id = r.ID
 	}
-	if err := fences.confirm(ctx, t.c); err != nil { // a leader of an earlier release ignores the preconditions of a renewal
-		return err
-	}
 	_, err := t.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: id, Preconditions: fences.preconditions()})
 	if errkind.Is(err, errkind.NotFound) {
 		return t.notFound(name)

@@ -2,22 +2,16 @@ package typed_test
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/test/testcluster"
 )
@@ -125,39 +119,4 @@ func TestOlderProgramKeepsNewerSchema(t *testing.T) {
 	now, err := f.c.SetSchema(f.ctx, "widget", &api.Schema{JSON: newer})
 	check(t, err)
 	want(t, now.Meta.Version.Index, stored.Meta.Version.Index)
-}
-
-// Release 0.7.0 knows no versions, and updates the extension whenever the stored schema differs from its own.
-func TestProgramOfFormat6KeepsNewerSchema(t *testing.T) {
-	f := newFixture(t)
-	bundle := f.scopedBundle("worker", "widget")
-	stored, err := f.c.SetSchema(f.ctx, "widget", &api.Schema{JSON: `{"x-holdfast-version": 2}`})
-	check(t, err)
-
-	// The client of this build would name its own format.
-	certificate, err := tls.X509KeyPair(bundle.Chain, bundle.Key)
-	check(t, err)
-	config := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}, ServerName: "swarm-manager"}
-	config.RootCAs.AppendCertsFromPEM(bundle.Roots)
-	conn, err := grpc.NewClient("passthrough:///"+f.remote, grpc.WithNoProxy(),
-		grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
-	check(t, err)
-	t.Cleanup(func() { check(t, conn.Close()) })
-
-	set := func(schema string) (*holdfast.TxnResponse, error) {
-		e, o := stored.Copy(), &holdfast.Object{}
-		e.Schema = &api.Schema{JSON: schema}
-		o.SetValue(e)
-		request := &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}}}}
-		reply, err := holdfast.NewObjectsClient(conn).Txn(metadata.AppendToOutgoingContext(f.ctx, "holdfast-format", "6"), request)
-		return reply, errkind.FromStatus(err)
-	}
-
-	reply, err := set(onlyBlue)
-	check(t, err)
-	want(t, reply.Objects[0].GetExtension().Equal(stored), true)
-	f.add("red")
-
-	_, err = set(`{"x-holdfast-version": 3}`)
-	wantError(t, err, errkind.NotAllowed, "widget")
 }

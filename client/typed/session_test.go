@@ -11,7 +11,6 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/metadata"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -19,7 +18,6 @@ import (
 	"holdfast/client/typed"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/wire"
 )
 
 func (f *fixture) session() *typed.Session {
@@ -37,8 +35,8 @@ func (f *fixture) removeID(id string) {
 	check(f.t, err)
 }
 
-// updateAsFormat3 sends a resource back as a client that does not know sessions would.
-func (f *fixture) updateAsFormat3(id string) {
+// updateWithoutHeader sends a resource back without its session, as a plain gRPC client that does not know the field would.
+func (f *fixture) updateWithoutHeader(id string) {
 	f.t.Helper()
 	conn, err := grpc.NewClient("unix://"+f.socket, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New())))
@@ -48,8 +46,7 @@ func (f *fixture) updateAsFormat3(id string) {
 	check(f.t, err)
 	found.Object.GetResource().SessionID = ""
 	update := &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: found.Object}}}
-	ctx := metadata.AppendToOutgoingContext(f.ctx, wire.Format, "3")
-	_, err = holdfast.NewObjectsClient(conn).Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{update}})
+	_, err = holdfast.NewObjectsClient(conn).Txn(f.ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{update}})
 	check(f.t, err)
 }
 
@@ -107,7 +104,7 @@ func TestSessionRemovesItsItems(t *testing.T) {
 		f.Update(f.ctx, "joined", func(w *item) error { w.Session = s.ID(); return nil }),
 		f.Update(f.ctx, "left", func(w *item) error { w.Session = ""; return nil }), f.Update(f.ctx, "own", increment),
 	))
-	f.updateAsFormat3(f.get("own").ID)
+	f.updateWithoutHeader(f.get("own").ID)
 	want(t, f.get("own").Session, s.ID())
 	want(t, names(f.List(f.ctx, ".session="+s.ID())), "joined own")
 	check(t, s.Close())

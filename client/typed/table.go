@@ -37,9 +37,6 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 		return nil, errkind.Field("kind", "is empty")
 	}
 	ctx = latest(ctx)
-	if err := c.CheckResourceFormat(ctx); err != nil {
-		return nil, err
-	}
 	_, err = c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
 	if errkind.Is(err, errkind.NotFound) { // not before, so that callers who may only read can open a table
 		_, err = c.Control().CreateExtension(ctx, &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: kind}})

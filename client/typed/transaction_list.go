@@ -48,10 +48,6 @@ func (tx *transaction) list(
 		}
 		for _, o := range page.Objects {
 			r := o.GetResource()
-			if isBeyond(request, r) {
-				page.Continue = ""
-				break
-			}
 			if !passOwn(r) {
 				return page.Revision, nil
 			}
@@ -144,9 +140,11 @@ func (tx *transaction) protect(request *holdfast.ListRequest, end string, found 
 func listed(request *holdfast.ListRequest) (func(*api.Resource) bool, error) {
 	k := kinds.Resource()
 	s, err := k.ParseSelector(request.Selector.Where)
-	start, prefix := strings.ToLower(request.StartName), strings.ToLower(strings.Join(request.Selector.NamePrefixes, ""))
+	start, end := strings.ToLower(request.StartName), strings.ToLower(request.EndName)
+	prefix := strings.ToLower(strings.Join(request.Selector.NamePrefixes, ""))
 	return func(r *api.Resource) bool {
 		name := keyFor(r).name
-		return name >= start && !isBeyond(request, r) && strings.HasPrefix(name, prefix) && k.Matches(s, r)
+		isInRange := name >= start && (end == "" || name < end)
+		return isInRange && strings.HasPrefix(name, prefix) && k.Matches(s, r)
 	}, err
 }

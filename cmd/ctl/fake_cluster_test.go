@@ -12,6 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 )
 
 // present is the revision that Status and Compact report, regardless of changes.
@@ -27,7 +28,7 @@ func (f *fake) cluster() *api.Cluster {
 	}
 	return &api.Cluster{
 		ID: "cluster000000000000000001", Meta: api.Meta{Version: api.Version{Index: f.version}}, Spec: *f.settings.Copy(),
-		RootCA: api.RootCA{JoinTokens: tokens}, Format: uint32(f.format), ClientCertificates: f.certificates,
+		RootCA: api.RootCA{JoinTokens: tokens}, Format: clusterformat.Newest, ClientCertificates: f.certificates,
 	}
 }
 
@@ -111,6 +112,6 @@ func (f *fake) Status(context.Context, *holdfast.StatusRequest) (*holdfast.Statu
 	}
 	return &holdfast.StatusResponse{
 		ClusterID: f.cluster().ID, Leader: leader, Term: 2, Revision: present, Floor: f.floor, Members: f.members,
-		Format: uint32(max(f.format, 1)),
+		Format: clusterformat.Newest,
 	}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 )
 
 // newFake returns a manager of a cluster with three members, two of which have the same hostname.
@@ -22,7 +23,7 @@ func newFake() *fake {
 		f.members = append(f.members, &holdfast.Member{
 			RaftID: uint64(len(f.nodes)), NodeID: n.ID, Hostname: hostname, Addr: "127.0.0.1:1",
 			Role: "voter", Leader: hostname == "one", Reachable: true, AppliedRevision: 7, Version: "v1.2.3",
-			MatchIndex: 9, State: "replicate", StateHash: "equal", Format: 1,
+			MatchIndex: 9, State: "replicate", StateHash: "equal", Format: clusterformat.Newest,
 		})
 	}
 	f.nodes[0].ManagerStatus = &api.ManagerStatus{Leader: true}

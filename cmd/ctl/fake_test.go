@@ -46,7 +46,6 @@ type fake struct {
 	rotated  api.KeyRotation
 	version  uint64 // of the settings
 	floor    uint64
-	format   int // of the cluster, if it is not 1
 	conflict int // the number of updates that fail because somebody else changed the object
 	issued   int // the number of client certificates
 	stacks   stacks

@@ -97,7 +97,6 @@ func fill(ts *testscript.TestScript, neg bool, args []string) {
 // cmdFake implements "fake COMMAND", which controls the fake manager:
 //
 //	fail KIND                 fail all calls with this kind of error
-//	format N                  set the format of the cluster
 //	conflict N                fail the next N updates because of a conflict
 //	task SERVICE SLOT STATE   create a task
 //	issued                    print the number of client certificates that were issued
@@ -116,8 +115,6 @@ func cmdFake(ts *testscript.TestScript, _ bool, args []string) {
 		return n
 	}
 	switch args[0] {
-	case "format":
-		f.format = number(args[1])
 	case "conflict":
 		f.conflict = number(args[1])
 	case "task":

@@ -8,10 +8,10 @@ import (
 	"holdfast/errkind"
 )
 
-// earlierValue is a value that another deployer would give a variable. No message shows it, because it may be a password.
+// earlierValue is a value that an earlier deployment may have given a variable. No message shows it, because it may be a password.
 //
-// Up to release 0.5.0, COMPOSE_PROJECT_NAME was passed as the stack's name. Release 0.6.0 and docker give a variable that is empty in the
-// file the value of the environment, which hands the deployer's credentials to a service that has not asked for them.
+// A deployed service may have the stack's name as COMPOSE_PROJECT_NAME. It may also have the environment's value of a variable that is
+// empty in the file. Docker passes that value, which hands the deployer's credentials to a service that has not asked for them.
 type earlierValue struct {
 	service       string // the key in the files
 	name, value   string

@@ -72,7 +72,7 @@ type Result struct {
 	// Misread has the names of the env files whose encoding changes their values.
 	Misread []string
 	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
-	// and the files say. Earlier releases have deployed that. It is nil if it is the same.
+	// and the files say. An existing stack may have been deployed that way. It is nil if it is the same.
 	WithStackAsProject *Result
 
 	// These are for KeepEarlierValues.

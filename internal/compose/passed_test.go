@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Only a variable without a value is passed. A service that has got another value from docker or an earlier release keeps it.
+// Only a variable without a value is passed. A service that has got another value from an earlier deployment keeps it.
 func TestPassedVariables(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "project.env", "COMPOSE_PROJECT_NAME")

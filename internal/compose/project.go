@@ -12,7 +12,7 @@ import (
 type projectName struct {
 	stack     string
 	given     *string // in the environment
-	fromStack bool    // the stack's name comes first, as it did up to release 0.4.0
+	fromStack bool    // the stack's name comes first, because a deployed stack may have named its volumes that way
 	used      bool    // a file has asked for it
 }
 

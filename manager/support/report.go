@@ -39,7 +39,7 @@ func (s *Server) GetReport(ctx context.Context, r *holdfast.GetReportRequest) (*
 	add("version.json", func(w io.Writer) error { return json.NewEncoder(w).Encode(version.Read()) })
 	add("metrics.txt", s.cfg.Metrics.WriteMetrics)
 	add("health.txt", func(w io.Writer) error { return s.cfg.Metrics.WriteChecks(ctx, w) })
-	// Format 2 would show the arguments of functions, which may be parts of keys.
+	// The debug level 2 would show the arguments of functions, which may be parts of keys.
 	add("goroutines.txt", func(w io.Writer) error { return pprof.Lookup("goroutine").WriteTo(w, 1) })
 	add("heap.pprof", pprof.WriteHeapProfile)
 	if cpu > 0 {

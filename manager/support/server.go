@@ -16,13 +16,10 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
-	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/state"
@@ -121,13 +118,6 @@ func (s *Server) relay(ctx context.Context, raftID uint64, patience time.Duratio
 	if err == nil {
 		return nil
 	}
-	if status.Code(err) == codes.Unimplemented {
-		return errkind.New(errkind.Refused, "runs a release before 0.2.0, which does not support this command").
-			On("member", peer.Hostname).WithHint("upgrade that manager")
-	}
 	return errkind.New(errkind.Refused, "cannot be reached: %v", errkind.FromStatus(err)).On("member", peer.Hostname).
 		WithHint("check that managerd is running at %s, or run ctl on that machine", peer.Addr)
 }
-
-// Explain returns a client's error with the name of the member that it asked about, and in plain words if its manager lacks the service.
-func Explain(err error, member string) error { return diagnosis.Explain(err, member) }

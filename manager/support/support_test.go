@@ -124,7 +124,6 @@ func TestRelayFails(t *testing.T) {
 		err      error
 		by, want string
 	}{
-		{status.Error(codes.Unimplemented, "unknown service"), "", "member m2: runs a release before 0.2.0"},
 		{errkind.Status(errkind.New(errkind.NoLeader, "is locked")).Err(), "", "member m2: cannot be reached: is locked"},
 		{nil, "", "member m2: cannot be reached: no answer in time"},
 		{

@@ -48,7 +48,7 @@ A user with admin access may have saved a backup, which contains the CA key. To 
 		Args:    usage.MinArgs(1),
 	}
 	cmd.Flags().BoolVar(&unlisted, "unlisted", false,
-		"accept a NAME that is not listed because an earlier Holdfast release issued its certificate")
+		"accept a NAME that is not listed because the cluster has no record of its certificate")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		var revoked []*api.ClientCertificate
 		err := verbs.Each(args, func(arg string) error {

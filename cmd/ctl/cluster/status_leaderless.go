@@ -97,7 +97,7 @@ func printLeaderless(ctx context.Context, env *command.Env, c *client.Client, me
 
 	quorum := clusterstate.QuorumOf(members)
 	view := "This is the view of one manager."
-	if _, answering, _ := command.LocalMembers(ctx, c); answering != nil { // earlier releases omit it
+	if _, answering, _ := command.LocalMembers(ctx, c); answering != nil {
 		view = "This is " + answering.Hostname + "'s view."
 	}
 

@@ -36,7 +36,7 @@ contains each manager's version, metrics, health checks, recent log and profiles
 
 The command works without a leader. It reports any data that it could not collect, and also lists that data in
 problems.txt. It skips managers that are unreachable or locked. It needs admin rights, and includes the last 2 MiB
-of each log. During an upgrade, run it on a manager that is already upgraded.
+of each log.
 
 The file contains no secrets, configs, service specs, tokens or keys. It does contain names, addresses and node
 labels.`,
@@ -139,7 +139,7 @@ func collectReports(ctx context.Context, c *client.Client, b *bundle, members []
 			return 0, errs[i]
 		}
 		if errs[i] != nil {
-			b.lacks("%v", diagnosis.Explain(errs[i], m.Hostname))
+			b.lacks("%v", errkind.Naming(errs[i], "member", m.Hostname))
 			continue
 		}
 		n++

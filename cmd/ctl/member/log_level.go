@@ -12,6 +12,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/errkind"
 	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
@@ -68,7 +69,7 @@ func runLogLevel(ctx context.Context, env *command.Env, c *client.Client, only, 
 	for i, m := range members {
 		group.Go(func() {
 			r, err := c.Support().LogLevel(ctx, &holdfast.LogLevelRequest{RaftID: m.RaftID, Level: level})
-			levels[i] = logLevel{RaftID: m.RaftID, Hostname: m.Hostname, Level: r.GetLevel(), err: diagnosis.Explain(err, m.Hostname)}
+			levels[i] = logLevel{RaftID: m.RaftID, Hostname: m.Hostname, Level: r.GetLevel(), err: errkind.Naming(err, "member", m.Hostname)}
 		})
 	}
 	group.Wait()

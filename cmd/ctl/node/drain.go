@@ -8,14 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/verbs"
-	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/duration"
@@ -54,11 +51,8 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty")
 	duration.Var(fs, &o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
-	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
-		e, err := o.edit(ctx, c)
-		if err == nil {
-			ids, err = setAvailability(ctx, env, c, e, args, "Draining %s.")
-		}
+	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {
+		ids, err = setAvailability(ctx, env, c, o.edit(), args, "Draining %s.")
 		return err
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
 		if o.detach || !o.wait || len(ids) == 0 {
@@ -84,23 +78,13 @@ func (o *drainOptions) check() error {
 	return nil
 }
 
-// edit returns the change that drains a node in this cluster.
-func (o *drainOptions) edit(ctx context.Context, c *client.Client) (edit, error) {
+// edit returns the change that drains a node.
+func (o *drainOptions) edit() edit {
 	e := edit{availability: new(api.NodeSpec_DRAIN), drain: &api.Drain{}}
 	if o.force || o.hasDeadline {
 		e.drain.Deadline = types.DurationProto(o.deadline)
 	}
-	// A manager that does not know the field would store it, and not act on it.
-	status, err := c.Cluster().Status(ctx, &holdfast.StatusRequest{})
-	if err != nil || status.Format >= change.DrainFormat {
-		return e, err
-	}
-	if limited(e.drain) {
-		return e, errkind.New(errkind.Refused, "--deadline and --force need cluster format %d, but the cluster uses format %d",
-			change.DrainFormat, status.Format).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
-	}
-	e.drain = nil
-	return e, nil
+	return e
 }
 
 // limited reports whether a drain stops tasks that no other node has taken over.

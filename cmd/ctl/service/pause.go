@@ -25,12 +25,8 @@ you run "ctl service resume" or change the service's task spec.`,
 		Example: "  ctl service pause web",
 		Args:    usage.MinArgs(1),
 		RunE: env.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			format, err := clusterFormat(ctx, c)
-			if err != nil {
-				return err
-			}
 			return verbs.Each(args, func(arg string) error {
-				s, err := editStatus(ctx, c, arg, func(s *api.Service) error { return change.Pause(s, format) })
+				s, err := editStatus(ctx, c, arg, change.Pause)
 				if err != nil {
 					return err
 				}
@@ -38,14 +34,6 @@ you run "ctl service resume" or change the service's task spec.`,
 			})
 		}),
 	}
-}
-
-func clusterFormat(ctx context.Context, c *client.Client) (uint32, error) {
-	clusters, err := client.Collect(command.Find(ctx, c, kinds.Cluster(), &holdfast.ListRequest{}))
-	if err != nil || len(clusters) == 0 {
-		return 0, err
-	}
-	return clusters[0].(*api.Cluster).Format, nil //nolint:errcheck // Find has checked the kind
 }
 
 func newResume(env *command.Env) *cobra.Command {

@@ -94,7 +94,7 @@ func (o *rollbackOptions) explain(
 	ctx context.Context, env *command.Env, c *client.Client, stack string, r *holdfast.DeployResponse, withFields bool,
 ) {
 	target := cmp.Or(o.to, r.RollbackOf)
-	if target == 0 { // managers of earlier releases do not say it
+	if target == 0 { // the answer to a repeated request lacks it if the rollback had created no release
 		return
 	}
 	if o.to == 0 {

@@ -58,8 +58,6 @@ func Open(ctx context.Context, c holdfast.ContainersClient, begin *holdfast.Cont
 	for {
 		response, err := raw.Recv()
 		switch {
-		case status.Code(err) == codes.Unimplemented:
-			return nil, errkind.New(errkind.Refused, "this manager is too old for exec, cp, top and stats").WithHint("upgrade all managers")
 		case err != nil:
 			return nil, explain(err)
 		case response.Begun != nil:

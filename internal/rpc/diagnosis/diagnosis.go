@@ -7,9 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"holdfast/errkind"
 )
 
@@ -33,15 +30,6 @@ func ParseLevel(name string) (slog.Level, error) {
 		}
 	}
 	return 0, errkind.Field("level", "%.40q is not one of debug, info, warn, error", name)
-}
-
-// Explain returns a client's error with the name of the member that it asked about, and in plain words if its manager lacks the service.
-func Explain(err error, member string) error {
-	if status.Code(err) == codes.Unimplemented {
-		return errkind.New(errkind.Refused, "is not supported: the manager that was called runs a release before 0.2.0").
-			On("member", member).WithHint("upgrade that manager, or call another; ctl member ls shows the versions")
-	}
-	return errkind.Naming(err, "member", member)
 }
 
 // Levels returns the levels of the log, the lowest first.

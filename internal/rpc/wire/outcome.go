@@ -54,8 +54,8 @@ func ReusedID(revision uint64) *errkind.Error {
 	}
 }
 
-// IsReusedID reports whether err was returned by ReusedID, here or at the other end of a gRPC call, and returns its revision. Managers
-// of earlier releases do not send the revision, so their error does not count.
+// IsReusedID reports whether err was returned by ReusedID, here or at the other end of a gRPC call, and returns its revision.
+// The error for a malformed ID has the same kind and field, but no revision.
 func IsReusedID(err error) (revision uint64, ok bool) {
 	e, ok := errors.AsType[*errkind.Error](errkind.FromStatus(err))
 	if !ok || e.Kind != errkind.Invalid || e.Field != RequestID || e.Now == 0 {

@@ -235,7 +235,7 @@ func ParseRequestID(id string) (seen uint64, err error) {
 }
 
 // IsInherited reports whether a revision is from before an incarnation of the cluster. The number of an incarnation is its first revision.
-// Earlier releases counted incarnations from 1 instead, and gave each 2^32 revisions.
+// A cluster may also have stored a small number, which counts its incarnations from 1. Each of those has 2^32 revisions.
 func IsInherited(revision, incarnation uint64) bool {
 	const countedBits = 32
 	first := incarnation

@@ -15,7 +15,6 @@ import (
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/state/store"
 )
 
 // Clients write by name, but the store writes by ID and version. So a write reads its items, makes a plan, and starts over if the store
@@ -41,11 +40,6 @@ type attempt struct {
 // commit runs a transaction. ctx has its request ID, if the client has given one.
 func (q *request) commit(ctx context.Context, t *transaction) (attempt, error) {
 	local, held := q.server.cfg.Local(), q.held
-	if store.FormatOf(local) < store.FormatResources {
-		if err := q.server.client.CheckResourceFormat(ctx); err != nil {
-			return attempt{}, err
-		}
-	}
 	var last attempt
 	if p, err := q.plan(ctx, t, guess{local, rights.Of(call.WithCaller(ctx, q.caller))}); err == nil {
 		last = q.try(ctx, p)

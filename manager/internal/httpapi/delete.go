@@ -136,7 +136,7 @@ func (d *deletion) removeBatch(ctx context.Context) (isLast bool, _ error) {
 		return false, err
 	}
 
-	// The next list begins at the last name, which early releases may have stored twice. An item that stays must not be counted again.
+	// The next list begins at the last name, which two stored items may share. An item that stays must not be counted again.
 	d.list.StartName = last
 	if slices.Contains(staying, last) {
 		d.list.StartName += "\x01"

@@ -10,7 +10,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/state/store"
 )
 
 // target names an item.
@@ -47,20 +46,10 @@ func metaOf(r *api.Resource) *meta {
 	return &meta{Generation: r.Meta.Generation, Owner: r.Owner, Finalizers: r.Finalizers, DeletedAt: timeOf(r.DeletedAt)}
 }
 
-// show returns a whole resource as the client gets it. Below cluster format 7 it has no meta, because the client may send the item back to
-// a manager of release 0.7.0, which refuses unknown fields.
-func (q *request) show(r *api.Resource) item {
-	if !q.showsMeta {
-		// The leader may have written the resource in a format that this manager has not applied yet.
-		provesFormat := r.Owner != "" || len(r.Finalizers) > 0 || kinds.IsDeleting(r)
-		local := q.server.cfg.Local()
-		q.showsMeta = provesFormat || (local != nil && store.FormatOf(local) >= kinds.OwnersFormat)
-	}
-
+// show returns a whole resource as the client gets it.
+func show(r *api.Resource) item {
 	i := itemOf(r)
-	if q.showsMeta {
-		i.Meta = metaOf(r)
-	}
+	i.Meta = metaOf(r)
 	return i
 }
 
@@ -86,7 +75,7 @@ func itemOf(r *api.Resource) item {
 	return i
 }
 
-// jsonOf returns the JSON in a value, or nil. It does not trust the type URL, which early releases did not check.
+// jsonOf returns the JSON in a value, or nil. It does not trust the type URL, because a stored value may never have been checked.
 func jsonOf(a *types.Any) json.RawMessage {
 	mayBeJSON := a != nil && (jsonvalue.Is(a) || a.TypeUrl == "")
 	if !mayBeJSON || jsonvalue.Check("", a.Value) != nil {

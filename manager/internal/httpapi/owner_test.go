@@ -48,14 +48,6 @@ func TestMeta(t *testing.T) {
 	f.do("PUT "+door, `{"value": 2, "finalizers": []}`).want(200, "!finalizers")
 }
 
-// The local state of a bubble has format 1.
-func TestNoMetaInOlderFormats(t *testing.T) {
-	inBubble(t, func(_ *testing.T, b *bubble) {
-		b.do("PUT "+door, `{"value": 1}`).want(201, "!meta")
-		b.do("GET "+widgets, "").want(200, "door", "!meta")
-	})
-}
-
 func TestDeleteThatWaits(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bubble) {
 		b.do("PUT "+door, `{"value": "oak", "finalizers": ["cloud"]}`).want(201)

@@ -56,7 +56,7 @@ func (s *Server) get(ctx context.Context, q *request) error {
 		q.begin(http.StatusNotModified, "")
 		return nil
 	}
-	return q.reply(http.StatusOK, q.show(r))
+	return q.reply(http.StatusOK, show(r))
 }
 
 // checkKind refuses a kind that can never exist. A list or a watch of it would look as if it merely had no items.
@@ -101,7 +101,7 @@ func (s *Server) list(ctx context.Context, q *request) error {
 	if err != nil {
 		return err
 	}
-	return replyPage(q, page.Revision, page.Continue, "items", page.Objects, func(o *holdfast.Object) any { return q.show(o.GetResource()) })
+	return replyPage(q, page.Revision, page.Continue, "items", page.Objects, func(o *holdfast.Object) any { return show(o.GetResource()) })
 }
 
 // page reads the page of a list that the query asks for.
@@ -146,7 +146,7 @@ func (s *Server) history(ctx context.Context, q *request) error {
 	}
 	return replyPage(q, page.Revision, page.Continue, "changes", page.Versions, func(v *holdfast.Version) any {
 		return change{
-			Action: actionOf(v.Action), Revision: v.Revision, Item: q.show(v.Object.GetResource()),
+			Action: actionOf(v.Action), Revision: v.Revision, Item: show(v.Object.GetResource()),
 			At: timeOf(v.At), Actor: v.Actor, Message: v.Message,
 		}
 	})

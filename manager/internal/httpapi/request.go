@@ -38,9 +38,8 @@ type request struct {
 
 	stall *stall // only for a watch
 
-	held      int  // bytes; see hold
-	hasBegun  bool // the status was sent
-	showsMeta bool // the cluster is known to have format 7; see show
+	held     int  // bytes; see hold
+	hasBegun bool // the status was sent
 
 	hasAskedForBody bool // the first read sends "100 Continue" if the client has set the header Expect
 	hasBodyEnded    bool // it was read completely, or reading it has failed

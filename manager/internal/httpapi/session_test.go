@@ -58,7 +58,6 @@ func TestSessions(t *testing.T) {
 	f.do("POST /v1/transactions", fenced("")).want(400)
 }
 
-// 0.6.0 ignored the field session in a write, but programs rely on it since 0.7.0.
 func TestCopiesJoinTheSession(t *testing.T) {
 	t.Parallel()
 	f := start(t, manager.Config{})

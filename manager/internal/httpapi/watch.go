@@ -198,7 +198,7 @@ func (w *stream) pass(e client.Event, listsFirst bool) error {
 	}
 	switch e.Type {
 	case client.Present:
-		return w.sendEvent("", "", change{Action: "present", Revision: e.Revision, Item: w.show(e.Object.GetResource())})
+		return w.sendEvent("", "", change{Action: "present", Revision: e.Revision, Item: show(e.Object.GetResource())})
 	case client.Changed:
 		return w.passChange(e)
 	case client.Synced:
@@ -235,13 +235,13 @@ func (w *stream) changeOf(e client.Event) change {
 		Action: actionOf(e.Action), Revision: e.Revision, Left: e.Left, More: e.More, At: timeOf(e.At), Actor: e.Actor, Message: e.Message,
 	}
 	if e.Action != holdfast.Action_ACTION_REMOVE {
-		c.Item = w.show(e.Object.GetResource())
+		c.Item = show(e.Object.GetResource())
 		return c
 	}
 
 	c.Item = itemOf(e.Object.GetResource())
 	if last := e.Previous.GetResource(); last != nil {
-		c.Previous = new(w.show(last))
+		c.Previous = new(show(last))
 	}
 	return c
 }

@@ -49,7 +49,7 @@ func (s *Server) writeItem(ctx context.Context, q *request) (err error) {
 	}
 	r, status := done.written()
 	q.w.Header().Set("ETag", entityTag(r.Meta.Version.Index))
-	return q.reply(status, q.show(r))
+	return q.reply(status, show(r))
 }
 
 // replyToDelete answers with 204 if the item is gone, and with 202 and the item if it waits for its finalizers or its children.
@@ -64,7 +64,7 @@ func (q *request) replyToDelete(ctx context.Context, reply *holdfast.TxnResponse
 	shown := showKeys(keys)
 	found, err := q.server.client.Objects().Get(client.ReadAt(ctx, reply.Revision), &holdfast.GetRequest{Kind: resources, ID: keys.ID})
 	if err == nil && q.hold(found.Size()) == nil {
-		shown = q.show(found.Object.GetResource())
+		shown = show(found.Object.GetResource())
 	}
 
 	q.w.Header().Set("ETag", entityTag(shown.Version))

@@ -26,8 +26,8 @@ func FullName(k *kinds.Kind, o kinds.Object) string {
 	return kinds.QualifiedName(kinds.ResourceKind(o), k.Name(o))
 }
 
-// PrintedName returns what -o name prints for an object. That is KIND/NAME for a resource, unless an earlier release could have stored it:
-// scripts may rely on the plain name of those.
+// PrintedName returns what -o name prints for an object. That is KIND/NAME for a resource with a JSON value or a slash in its name. Scripts
+// may rely on the plain name of other resources, which SwarmKit's API can also store.
 func PrintedName(k *kinds.Kind, o kinds.Object) string {
 	if r, ok := o.(*api.Resource); ok && (jsonvalue.Is(r.Payload) || strings.Contains(r.Annotations.Name, "/")) {
 		return FullName(k, o)

@@ -77,7 +77,7 @@ func selfAmongManagers(ctx context.Context, c *client.Client) (func(*api.Node) b
 	}, nil
 }
 
-// LocalMembers returns the members, and the one that has answered. That is nil if it runs release 0.7.0 or earlier.
+// LocalMembers returns the members, and the one that has answered. That is nil if it does not list itself as a member.
 func LocalMembers(ctx context.Context, c *client.Client) (members []*holdfast.Member, answering *holdfast.Member, _ error) {
 	var trailer metadata.MD
 	r, err := c.Cluster().Members(client.ReadLocal(ctx), &holdfast.MembersRequest{}, grpc.Trailer(&trailer))

@@ -106,9 +106,13 @@ func (o *options) run(ctx context.Context, c *client.Client, args []string) erro
 	if err != nil {
 		return cli.Usagef("cannot run the command: %v", err)
 	}
-	if err := c.CheckResourceFormat(ctx); err != nil { // a mutex would wait forever at a wrong address
+
+	// A mutex would wait forever at a wrong address, so a plain read comes first.
+	_, err = c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: queueKind})
+	if err != nil && !errkind.Is(err, errkind.NotFound) {
 		return err
 	}
+
 	mutex, err := typed.NewMutex(ctx, c, args[0], o.ttl)
 	if err != nil {
 		return err

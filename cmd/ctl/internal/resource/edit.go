@@ -47,9 +47,6 @@ func runEdit(ctx context.Context, env *command.Env, c *client.Client, arg string
 	if err != nil {
 		return err
 	}
-	if err := c.CheckResourceFormat(ctx); err != nil {
-		return err
-	}
 	original, err := resolve(ctx, c, arg)
 	if err != nil {
 		return err

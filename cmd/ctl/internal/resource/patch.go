@@ -44,9 +44,6 @@ the patch is applied to the result of that change.`,
 			return err
 		}
 		return env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
-			if err := c.CheckResourceFormat(ctx); err != nil {
-				return err
-			}
 			return change(ctx, env, c, args[0], func(stored *api.Resource) (*api.Resource, error) { return patched(stored, patch) })
 		})(cmd, args)
 	}

@@ -34,10 +34,6 @@ type step struct {
 
 // newPlan compares the wanted resources with those in the cluster. Its reads need not show one revision, since the transaction checks them.
 func newPlan(ctx context.Context, c *client.Client, wanted []declared, ifUnchanged bool) (*plan, error) {
-	if err := c.CheckResourceFormat(ctx); err != nil {
-		return nil, err
-	}
-	ctx = client.ReadAtLeast(ctx, c.Revision())
 	p, hasExtension := &plan{}, map[string]bool{}
 	for _, w := range ownersFirst(wanted) {
 		if kind := strings.ToLower(w.Kind); !hasExtension[kind] {
@@ -46,7 +42,9 @@ func newPlan(ctx context.Context, c *client.Client, wanted []declared, ifUnchang
 			}
 			hasExtension[kind] = true
 		}
-		if err := p.addResource(ctx, c, w, ifUnchanged); err != nil {
+
+		// The read of the extension has shown the current revision, so this one need not ask the leader.
+		if err := p.addResource(client.ReadAtLeast(ctx, c.Revision()), c, w, ifUnchanged); err != nil {
 			return nil, err
 		}
 	}

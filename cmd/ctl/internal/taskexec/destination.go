@@ -38,8 +38,8 @@ func localTarget(destination, name string, source fs.FileMode) (string, error) {
 	return filepath.EvalSymlinks(destination)
 }
 
-// targetBehindLink returns the target for a destination that is a symbolic link without the mark of a copy. Earlier releases have left
-// their links unmarked, so only a regular file is copied through the link: that writes one name, which the user has chosen.
+// targetBehindLink returns the target for a destination that is a symbolic link without the mark of a copy. A copy may have left it
+// nevertheless, so only a regular file is copied through the link: that writes one name, which the user has chosen.
 func targetBehindLink(link, name string, source fs.FileMode) (string, error) {
 	info, err := os.Stat(link)
 	if leadsToDirectory := err == nil && info.IsDir(); leadsToDirectory && source.IsRegular() && archive.MarksLinks {

@@ -14,7 +14,7 @@ const (
 	// version is refused.
 	schemaVersion = 1
 	schemaTable   = "holdfast_schema"
-	// formerTable takes the place of schemaTable in the databases of cb51c7d.
+	// formerTable takes the place of schemaTable in a database that still needs the upgrade.
 	formerTable = "holdfast_migrations"
 )
 
@@ -53,8 +53,8 @@ func schema(d Dialect) []string {
 	}
 }
 
-// upgrade returns the statements that convert the tables of cb51c7d. These allowed only one deployed revision, unless it was marked as
-// an overlap.
+// upgrade returns the statements that convert a database with formerTable. Its tables allow only one deployed revision, unless that is
+// marked as an overlap.
 func upgrade() []string {
 	return []string{
 		`DROP INDEX holdfast_releases_one_deployed`,

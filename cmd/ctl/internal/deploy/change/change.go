@@ -9,12 +9,6 @@ import (
 	"holdfast/internal/terminal/display"
 )
 
-// DrainFormat is the first cluster format that has NodeSpec.Drain.
-const DrainFormat = 2
-
-// pausedByUserFormat is the first one that has UpdateStatus.PausedByUser.
-const pausedByUserFormat = 2
-
 // Replicas sets the number of tasks of a service or a job.
 func Replicas(s *api.ServiceSpec, n uint64) error {
 	switch mode := s.Mode.(type) {
@@ -32,8 +26,8 @@ func Replicas(s *api.ServiceSpec, n uint64) error {
 	return nil
 }
 
-// Pause pauses the update or the rollback of a service, in a cluster with the given format.
-func Pause(s *api.Service, format uint32) error {
+// Pause pauses the update or the rollback of a service.
+func Pause(s *api.Service) error {
 	switch u := s.UpdateStatus; {
 	case progress.AwaitsPromotion(u): // it is no longer promoted automatically
 		u.Message, u.Canary = progress.UpdatePausedByUser, nil
@@ -44,7 +38,7 @@ func Pause(s *api.Service, format uint32) error {
 	default:
 		return refused(s, "no update is in progress")
 	}
-	s.UpdateStatus.PausedByUser = format >= pausedByUserFormat
+	s.UpdateStatus.PausedByUser = true
 	return nil
 }
 

@@ -212,9 +212,7 @@ func findPast(ctx context.Context, c *client.Client, k *kinds.Kind, args []strin
 			if err != nil {
 				return err
 			}
-			// A manager of an earlier release ignores the kind in the request.
-			isOfKind := r.ResourceKind == "" || strings.EqualFold(v.Object.GetResource().GetKind(), r.ResourceKind)
-			if v.Action == holdfast.Action_ACTION_REMOVE && isOfKind {
+			if v.Action == holdfast.Action_ACTION_REMOVE {
 				id = v.Object.Value().GetID()
 				return nil
 			}

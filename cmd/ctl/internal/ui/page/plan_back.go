@@ -129,9 +129,6 @@ func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, 
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := q.needTimeline(ctx); err != nil {
-		return nil, nil, err
-	}
 	v, err := readVersion(ctx, q, k, id, number)
 	return k, v, err
 }

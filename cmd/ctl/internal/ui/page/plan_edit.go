@@ -101,7 +101,7 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 	next, name := s.Copy(), s.Spec.Annotations.Name
 	title, note := "Pause the update of ", "Tasks that were already updated keep running. No further tasks are updated."
 	if action == "pause" {
-		err = change.Pause(next, q.cluster.Format)
+		err = change.Pause(next)
 	} else {
 		title, note, err = "Resume the update of ", "Tasks that have failed so far no longer count as failures of the update.",
 			change.Resume(next)
@@ -135,7 +135,7 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 	if action == "drain" && err == nil {
 		p.Departures, err = departure.FromNode(ctx, q.client, next)
 	}
-	if action == "drain" && next.Spec.Drain == nil && q.cluster.Format >= change.DrainFormat {
+	if action == "drain" && next.Spec.Drain == nil {
 		next.Spec.Drain = &api.Drain{}
 	}
 	p.Title, p.Note, p.Back = title+nodeName(n), note, address("node", "id", n.ID)

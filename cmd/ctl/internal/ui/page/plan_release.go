@@ -123,7 +123,7 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	}
 	// A service of the stack can change without a new release, so the changes themselves are compared.
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
-	if r.Number == 0 && planned.RollbackOf != 0 { // managers of earlier releases do not say it
+	if r.Number == 0 {
 		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
 		p.Caveats = past.SkippedReleases(r.Name, releases, planned.RollbackOf, planned.Release)
 	}

@@ -34,7 +34,6 @@ type serviceView struct {
 	MoreVersions bool
 	Runs         []runRow
 	Settings     []setting
-	TooOld       bool // the manager cannot list the versions
 }
 
 type runRow struct {
@@ -70,14 +69,11 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	if v.Settings, err = readSettings(ctx, q, s); err != nil {
 		return v, err
 	}
-	history := &holdfast.HistoryResponse{}
-	v.TooOld = !q.hasTimeline(ctx)
-	if !v.TooOld {
-		if history, err = q.client.Objects().History(ctx, &holdfast.HistoryRequest{
-			Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
-		}); err != nil {
-			return v, err
-		}
+	history, err := q.client.Objects().History(ctx, &holdfast.HistoryRequest{
+		Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
+	})
+	if err != nil {
+		return v, err
 	}
 	versions := &taskVersions{service: s, history: history.Versions, known: map[uint64]string{}}
 	states := taskStates(s, tasks, nodes)
@@ -122,7 +118,7 @@ func (v *serviceView) offerRollback(ctx context.Context, q *request, history []*
 
 	button := rollbackLink(s.ID, back.Number)
 	way := wayBack{entry: &entry{Action: &button}, kind: kinds.Service(), then: back.Object.Value(), now: s}
-	if s.Verdict != nil { // older managers and a followed swarm cannot plan a rollback that names no version
+	if s.Verdict != nil { // a followed swarm has no verdicts, and cannot plan a rollback that names no version
 		button.URL = address("do", "action", "undo", "id", s.ID)
 		way.then = withoutSharedData(back.Object.GetService(), s)
 	}

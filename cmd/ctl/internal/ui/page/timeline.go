@@ -109,9 +109,6 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 		}
 		r.Kind = k.Number
 	}
-	if err := q.needTimeline(ctx); err != nil {
-		return v, err
-	}
 	found, err := q.client.Objects().History(ctx, r)
 	if err != nil {
 		return v, err

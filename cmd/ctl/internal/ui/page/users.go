@@ -12,9 +12,6 @@ import (
 	"holdfast/internal/orchestration/inuse"
 )
 
-// volumesFormat is the first cluster format in which the managers call the drivers of volumes, and so need their secrets.
-const volumesFormat = 3
-
 // readUsers returns the users of networks, secrets or configs, by the IDs of these objects. The managers refuse to remove an object that
 // has a user.
 func readUsers(ctx context.Context, q *request, k *kinds.Kind, objects []*holdfast.Object) (map[string][]link, error) {
@@ -26,8 +23,7 @@ func readUsers(ctx context.Context, q *request, k *kinds.Kind, objects []*holdfa
 		return networkUsers(ctx, q, objects, services)
 	}
 	users := serviceLinks(usersOf(services, inuse.Data))
-	managesVolumes := q.cluster.Spec.Controllers && q.cluster.Format >= volumesFormat
-	if k.Number == holdfast.Kind_KIND_SECRET && managesVolumes {
+	if k.Number == holdfast.Kind_KIND_SECRET && q.cluster.Spec.Controllers { // only controllers call the drivers of volumes
 		err = addVolumeUsers(ctx, q, users, objects)
 	}
 	return users, err
