@@ -41,7 +41,7 @@ type Config struct {
 	PluginEngine string
 
 	// Follow is set if the cluster follows a Docker swarm.
-	Follow *Follow
+	Follow bool
 
 	// UnlockKey opens the state folder if that is locked. Without it, the manager asks the others, and waits for a person.
 	UnlockKey []byte
@@ -89,15 +89,6 @@ func (d Docker) Check() error {
 type HTTP struct {
 	Listen []string // unix://PATH, or tcp://HOST:PORT with TLS; default: nowhere
 	Group  string   // name or ID of the group that may use the sockets; default: that of this process
-}
-
-// Follow says how a manager reaches a Docker swarm that its cluster follows. It listens only while it gives up the vote that an earlier
-// release had.
-type Follow struct {
-	Listen    string // HOST:PORT to listen on for the swarm's managers and engines
-	Advertise string // HOST:PORT at which they reach this manager
-	Join      string // HOST:PORT of a manager of the swarm; used until this one has joined
-	Token     string // the swarm's join token for managers
 }
 
 // Ready describes where a manager serves.

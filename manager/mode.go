@@ -15,7 +15,6 @@ import (
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
-	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/internal/journal"
 	"holdfast/manager/internal/member/peers"
@@ -50,10 +49,8 @@ type writeStore interface {
 
 func (m *Manager) chooseMode() *mode {
 	chosen := &mode{member: m.member, stateDir: m.cfg.StateDir, writes: m.member.Store, status: func() *holdfast.Following { return nil }}
-	if cfg := m.cfg.Follow; cfg != nil {
-		f := mirror.NewFollower(m.member, member.Config{
-			Dir: SwarmDir(m.cfg.StateDir), Listen: cfg.Listen, Advertise: cfg.Advertise, Keys: m.dir.Vault.Keys(),
-		}, cfg.Join, cfg.Token)
+	if m.cfg.Follow {
+		f := mirror.NewFollower(m.member, SwarmDir(m.cfg.StateDir))
 		chosen.follows, chosen.writes, chosen.status, chosen.follower = true, f.Store, f.Status, f.Run
 		chosen.hasState = f.HasState()
 	}

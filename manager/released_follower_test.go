@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"holdfast/api"
@@ -20,11 +19,10 @@ import (
 // The followers of release 0.2.0 had a vote in the swarm, and a copy of its Raft log.
 func TestReleasedFollowerDirectory(t *testing.T) {
 	forEachFixture(t, "follower", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		stored, log, keys := dir.replay(t)
+		stored, _, keys := dir.replay(t)
 		contents := stored.all()
 		atTime(t, stored.store.Status().At, func(t *testing.T) {
-			followed := &follow.Store{MemoryStore: stored.store, ClusterID: log.Identity.ClusterID}
-			contents["swarm"] = openSwarmMember(t, SwarmDir(dir.state()), followed, keys)
+			contents["swarm"] = describeVoter(t, SwarmDir(dir.state()), keys)
 		})
 		f.Compare(t, contents)
 		checkImports(t, dir, stored)
@@ -34,8 +32,8 @@ func TestReleasedFollowerDirectory(t *testing.T) {
 // A follower on another machine has a certificate of the swarm, and no vote.
 func TestReleasedRemoteFollowerDirectory(t *testing.T) {
 	forEachFixture(t, "remote-follower", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		if votes, err := member.Joined(SwarmDir(dir.state())); votes || err != nil {
-			t.Errorf("the follower has a vote: %t, %v", votes, err)
+		if member.HasVote(SwarmDir(dir.state())) {
+			t.Error("the follower has a vote")
 		}
 		stored, _, _ := dir.replay(t)
 		contents := stored.all()
@@ -71,8 +69,7 @@ func checkImports(t *testing.T, dir fixtureDir, stored storeDump) {
 	var create api.StoreAction
 	create.Action = api.StoreActionKind_STORE_ACTION_CREATE
 	create.SetValue(&api.Config{ID: "next", Spec: api.ConfigSpec{Annotations: api.Annotations{Name: "next"}, Data: []byte("data")}})
-	cfg := Config{Follow: &Follow{Listen: "127.0.0.1:0", Advertise: "127.0.0.1:0"}}
-	dir.run(t, cfg, stored.store.Status().At, func(m fixtureManager) {
+	dir.run(t, Config{Follow: true}, stored.store.Status().At, func(m fixtureManager) {
 		checkLoaded(t, m.member.Store, stored)
 		importer := (&follow.Store{MemoryStore: m.member.Store}).Importer()
 		noError(t, importer.Apply(t.Context(), m.member.Store.Followed()+1, []api.StoreAction{create}))
@@ -82,19 +79,21 @@ func checkImports(t *testing.T, dir fixtureDir, stored storeDump) {
 	}
 }
 
-// openSwarmMember opens a follower's membership of the swarm without running it, and describes it.
-func openSwarmMember(t *testing.T, dir string, s *follow.Store, keys *storage.Keys) record {
-	m, err := member.Open(member.Config{Dir: dir, Listen: "nowhere", Store: s.Importer(), Keys: keys, Logger: slog.New(slog.DiscardHandler)})
-	noError(t, err)
-	// Only Run closes a member. Without an address to listen on, it does nothing else.
-	if err := m.Run(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot listen") {
-		t.Fatalf("closing the member: %v", err)
+// describeVoter opens the swarm directory of a follower that has a vote, without running it.
+func describeVoter(t *testing.T, dir string, keys *storage.Keys) record {
+	if !member.HasVote(dir) {
+		t.Error("the follower has no vote")
 	}
+	swarm, err := OpenSwarm(dir, slog.New(slog.DiscardHandler))
+	noError(t, err)
+
 	log, err := storage.Verify(storage.Dir{FS: storage.OS(), Path: filepath.Join(dir, "raft"), Keys: keys})
 	noError(t, err)
 	var entries []string
 	for _, e := range log.Entries {
 		entries = append(entries, fmt.Sprintf("index %d, term %d, %x", e.GetIndex(), e.GetTerm(), sha256.Sum256(e.GetData())))
 	}
-	return record{"id": m.Swarm(), "node": m.NodeID(), "raftId": log.Identity.RaftID, "commit": log.HardState.GetCommit(), "entries": entries}
+	return record{
+		"id": swarm.Swarm, "node": swarm.NodeID, "raftId": log.Identity.RaftID, "commit": log.HardState.GetCommit(), "entries": entries,
+	}
 }

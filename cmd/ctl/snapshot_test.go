@@ -17,7 +17,7 @@ import (
 // If the cluster follows a Docker swarm, ctl says how to start that from the backup.
 func TestBackupOfFollowedSwarm(t *testing.T) {
 	s, dir := storetest.New(t), t.TempDir()
-	if err := (follow.Importer{Store: s}).Restore(t.Context(), 1, &api.StoreSnapshot{Clusters: []*api.Cluster{{ID: "swarm"}}}); err != nil {
+	if err := (follow.Importer{Store: s}).Reload(t.Context(), 1, &api.StoreSnapshot{Clusters: []*api.Cluster{{ID: "swarm"}}}); err != nil {
 		t.Fatal(err)
 	}
 	socket, file := filepath.Join(dir, "s"), filepath.Join(dir, "b")

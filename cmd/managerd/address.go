@@ -62,7 +62,7 @@ func awaitNetwork(ctx context.Context, cfg *manager.Config) error {
 // address is one that the machine has or had. Any other address, such as that of a NAT gateway, stays as it is.
 func formerHost(cfg *manager.Config) (string, error) {
 	stored, err := settings.Read(cfg.StateDir)
-	if err != nil || cfg.Follow != nil || !hostaddr.IsWildcard(hostaddr.Host(cfg.Remote)) {
+	if err != nil || cfg.Follow || !hostaddr.IsWildcard(hostaddr.Host(cfg.Remote)) {
 		return "", err
 	}
 	if cfg.Advertise == "" {

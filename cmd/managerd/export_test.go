@@ -68,7 +68,7 @@ func TestExportSwarm(t *testing.T) {
 	if code, output := export("192.0.2.1"); code != exitError || !strings.Contains(output, "does not follow") {
 		t.Fatalf("a cluster that follows no swarm: exit code %d: %s", code, output)
 	}
-	if err := (follow.Importer{Store: s}).Restore(t.Context(), 10, swarm.Copy()); err != nil {
+	if err := (follow.Importer{Store: s}).Reload(t.Context(), 10, swarm.Copy()); err != nil {
 		t.Fatal(err)
 	}
 	if code, output := export("192.0.2.1"); code == exitDone || !strings.Contains(output, "--accept web") {

@@ -6,31 +6,29 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 	"holdfast/manager/follow/member"
 )
 
-// Defaults of the follower's own addresses: an engine on the same machine may have port 2377.
-const (
-	defaultSwarm        = ":2378"
-	defaultFollowRemote = ":2379"
-)
+// defaultFollowRemote leaves port 2377 to an engine on the same machine, and port 2378 to a takeover.
+const defaultFollowRemote = ":2379"
 
 // following are the flags of managerd follow.
 type following struct {
 	options
-	swarmListen, swarmAdvertise, token string
-	swarmTokenFile                     string
-	engine                             manager.Engine
-	yes, leave                         bool
+	swarmToken, swarmTokenFile string
+	engine                     manager.Engine
+	yes, leave                 bool
 }
 
 const followHelp = `Follow a Docker swarm while its own managers keep running it. You can then view the swarm's history, restore
@@ -66,12 +64,7 @@ func (p *program) followCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if o.swarmAdvertise == "" {
-				if o.swarmAdvertise, err = manager.Advertised(o.swarmListen); err != nil {
-					return err
-				}
-			}
-			cfg.Follow = &manager.Follow{Listen: o.swarmListen, Advertise: o.swarmAdvertise}
+			cfg.Follow = true
 			p.started = true
 			if err := p.beginFollowing(cmd, &o, cfg, args); err != nil {
 				return err
@@ -80,27 +73,29 @@ func (p *program) followCommand() *cobra.Command {
 			return serve(cmd.Context(), cfg)
 		},
 	}
-	o.addSwarmFlags(cmd.Flags())
-	deprecate(cmd.Flags(), "a follower runs no containers, so it does not take part in gossip", "listen-gossip")
+	o.addSwarmFlags(cmd.Flags(), settings.Gossip) // a follower runs no containers, so it does not take part in gossip
 	cmd.Flags().Lookup("listen-remote-api").DefValue = defaultFollowRemote
 	o.remote, o.gossip = defaultFollowRemote, noGossip
 	cmd.Flags().BoolVar(&o.leave, "leave", false, "stop following, and remove this manager's node from the swarm")
 	return cmd
 }
 
-func (o *following) addSwarmFlags(f *pflag.FlagSet) {
-	o.addFlags(f)
-	f.StringVar(&o.token, "token", "", "the swarm's manager join token")
+// addSwarmFlags adds the flags that say how to reach a swarm, and those of a manager, except for the named ones and those that join.
+func (o *following) addSwarmFlags(f *pflag.FlagSet, except ...string) {
+	except = append(except, "join-addr", "join-token", "join-token-file")
+	ofManager := pflag.NewFlagSet("", pflag.ContinueOnError)
+	o.addFlags(ofManager)
+	ofManager.VisitAll(func(flag *pflag.Flag) {
+		if !slices.Contains(except, flag.Name) {
+			f.AddFlag(flag)
+		}
+	})
+
+	f.StringVar(&o.swarmToken, "token", "", "the swarm's manager join token")
 	f.StringVar(&o.swarmTokenFile, "token-file", "", "`FILE` with the swarm's manager join token, or - for standard input")
 	f.StringVar(&o.engine.DataRoot, "engine-data-root", "/var/lib/docker", "data-root of the Docker Engine on this machine")
 	f.StringVar(&o.engine.ExecRoot, "engine-exec-root", "/var/run/docker", "exec-root of the Docker Engine on this machine")
-	f.StringVar(&o.swarmListen, "listen-swarm-api", defaultSwarm,
-		"HOST:PORT on which managerd follow of release 0.2.0 listens until it gives up its vote")
-	f.StringVar(&o.swarmAdvertise, "advertise-swarm-api", "",
-		"HOST:PORT at which the swarm's managers reach managerd follow of release 0.2.0")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
-	deprecate(f, "pass the address of a swarm manager as the HOST:PORT argument, and the token with --token or --token-file",
-		"join-addr", "join-token", "join-token-file")
 }
 
 func exists(path string) bool {
@@ -154,7 +149,7 @@ To avoid both changes, run the command on a manager node of the swarm, without t
 
 // enroll gets a certificate from a manager of the swarm, after the user has agreed. It returns the swarm's ID.
 func (p *program) enroll(ctx context.Context, o *following, addr string) (string, error) {
-	token, err := readToken("--token", o.token, o.swarmTokenFile)
+	token, err := readToken("--token", o.swarmToken, o.swarmTokenFile)
 	if err != nil {
 		return "", err
 	}
@@ -182,10 +177,8 @@ func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
 	if err != nil {
 		return err
 	}
-	if votes, err := member.Joined(dir); err != nil || !votes { // else a manager that runs is writing there, and removes it itself
-		if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
-			return err
-		}
+	if err := os.RemoveAll(dir); err != nil {
+		return err
 	}
 	p.printf("Left the swarm. The recorded history is kept in %s. To read it, run: managerd follow --state-dir %[1]s\n",
 		display.ShellWord(stateDir))

@@ -92,7 +92,7 @@ func TestFormat1IsRecognised(t *testing.T) {
 	const join, advertise = " --join-addr 127.0.0.1:1 --join-token x", " --advertise-remote-api 127.0.0.1:1"
 	for _, line := range []string{
 		listen, "run" + listen, listen + join, listen + join + " --replace m1", "dev", "init" + advertise, "verify", "force-new-cluster -y",
-		"restore -y backup" + advertise, "follow --leave", "follow 127.0.0.1:1 --token x --listen-swarm-api 127.0.0.1:0" + listen,
+		"restore -y backup" + advertise, "follow --leave", "follow 127.0.0.1:1 --token x --listen-remote-api 127.0.0.1:0",
 		listen + " --ready-timeout 1m --release-driver object",
 	} {
 		expectRun(t, exitError, "managerd migrate "+old, append(strings.Fields(line), "--state-dir", old)...)

@@ -25,6 +25,9 @@ import (
 	"holdfast/manager/follow/member"
 )
 
+// defaultTakeOverRemote leaves port 2377 to the engine on the same machine.
+const defaultTakeOverRemote = ":2378"
+
 // takingOver are the flags of managerd take-over.
 type takingOver struct {
 	following
@@ -87,12 +90,6 @@ func (p *program) takeOverCommand() *cobra.Command {
 		Long:  takeOverHelp,
 		Args:  commandline.MaxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cmd.Flags().Changed("listen-swarm-api") { // the address that a follower has had for the swarm
-				o.remote, cmd.Flag(settings.Listen).Changed = o.swarmListen, true
-			}
-			if o.advertise == "" && o.swarmAdvertise != "" {
-				o.advertise, cmd.Flag(settings.Advertise).Changed = o.swarmAdvertise, true
-			}
 			cfg, err := o.config(p.stderr)
 			if err != nil {
 				return err
@@ -124,9 +121,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.addSwarmFlags(f)
-	deprecate(f, "use --listen-remote-api", "listen-swarm-api")
-	deprecate(f, "use --advertise-remote-api", "advertise-swarm-api")
-	f.Lookup("listen-remote-api").DefValue, o.remote = defaultSwarm, defaultSwarm
+	f.Lookup("listen-remote-api").DefValue, o.remote = defaultTakeOverRemote, defaultTakeOverRemote
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show what would change")
 	f.StringSliceVar(&o.accept, "accept", nil, "continue even though the takeover would change the object with this `NAME`; can be repeated")
 	f.StringVar(&o.backup, "backup", "", "`FILE` for the backup of the swarm (default: swarm-TIME.backup)")
@@ -216,9 +211,9 @@ func (p *program) openSwarm(
 	ctx context.Context, o *takingOver, cfg manager.Config, args []string,
 ) (_ *manager.Swarm, leave func() error, _ error) {
 	dir, leave := manager.SwarmDir(o.stateDir), func() error { return nil }
-	if votes, err := member.Joined(dir); err != nil || votes {
-		return nil, leave, cmp.Or[error](err, errkind.New(errkind.Refused, "this follower is still a voting member of the swarm").
-			WithHint("run managerd follow once, so that the follower gives up its vote"))
+	if member.HasVote(dir) {
+		return nil, leave, errkind.New(errkind.Refused, "this follower is still a voting member of the swarm").
+			WithHint("run managerd follow until it logs that it has given up its vote")
 	}
 	switch {
 	case exists(dir):

@@ -41,7 +41,7 @@ func TestExport(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := (follow.Importer{Store: s}).Restore(t.Context(), 10, want.Copy()); err != nil {
+	if err := (follow.Importer{Store: s}).Reload(t.Context(), 10, want.Copy()); err != nil {
 		t.Fatal(err)
 	}
 	got := &api.StoreSnapshot{}

@@ -55,16 +55,15 @@ func TestImporter(t *testing.T) {
 		revisions uint64
 	}{
 		{"a snapshot", func() error {
-			return i.Restore(t.Context(), 5, snapshot(service("a", "one", 3), service("b", "one", 4)))
+			return i.Reload(t.Context(), 5, snapshot(service("a", "one", 3), service("b", "one", 4)))
 		}, "a one 3, b one 4", 1},
 		{"an entry", func() error {
 			return i.Apply(t.Context(), 6, []api.StoreAction{action(updated, service("a", "two", 6)), action(removed, service("b", "", 0)), action(created, service("c", "two", 6))})
 		}, "a two 6, c two 6", 1},
 		{"the entry again", func() error { return i.Apply(t.Context(), 6, []api.StoreAction{action(removed, service("a", "", 0))}) }, "a two 6, c two 6", 0},
-		{"the snapshot again", func() error { return i.Restore(t.Context(), 5, snapshot()) }, "a two 6, c two 6", 0},
 		{"an entry that removes what is not there", func() error { return i.Apply(t.Context(), 7, []api.StoreAction{action(removed, service("x", "", 0))}) }, "a two 6, c two 6", 0},
 		{"a later snapshot", func() error {
-			return i.Restore(t.Context(), 900, snapshot(service("c", "two", 6), service("d", "three", 800)))
+			return i.Reload(t.Context(), 900, snapshot(service("c", "two", 6), service("d", "three", 800)))
 		}, "c two 6, d three 800", 1},
 	} {
 		before := s.Root().Revision()
@@ -91,7 +90,7 @@ func TestLargeSnapshot(t *testing.T) {
 		all = append(all, service(fmt.Sprintf("s%03d", n), strings.Repeat("x", 10_000), 1))
 	}
 	i := follow.Importer{Store: s}
-	if err := i.Restore(t.Context(), 9, &api.StoreSnapshot{Services: all, Clusters: []*api.Cluster{{ID: "swarm", RootCA: api.RootCA{CAKey: []byte("key")}}}}); err != nil {
+	if err := i.Reload(t.Context(), 9, &api.StoreSnapshot{Services: all, Clusters: []*api.Cluster{{ID: "swarm", RootCA: api.RootCA{CAKey: []byte("key")}}}}); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(slices.Collect(store.Services.After(s.Root(), ""))); n != 700 || s.Followed() != 9 {

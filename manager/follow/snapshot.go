@@ -15,16 +15,8 @@ const (
 	maxBytes   = 2 << 20
 )
 
-// Restore makes the objects those of a snapshot of the swarm. It changes only what differs, so the history shows what happened while this
-// manager was away.
-func (i Importer) Restore(ctx context.Context, index uint64, s *api.StoreSnapshot) error {
-	if i.Followed() >= index {
-		return nil
-	}
-	return i.Reload(ctx, index, s)
-}
-
-// Reload is Restore for a snapshot that may be older than the store, or of another history. That happens when the swarm was restored.
+// Reload makes the objects those of a snapshot of the swarm. It changes only what differs, so the history shows what happened while this
+// manager was away. The snapshot may be older than the store, or of another history. That happens when the swarm was restored.
 func (i Importer) Reload(ctx context.Context, index uint64, s *api.StoreSnapshot) error {
 	goesBack := i.Followed() > index
 	var todo []func(*store.Tx) error

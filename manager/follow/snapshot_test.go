@@ -17,7 +17,7 @@ func TestReloadGoesBack(t *testing.T) {
 	for name, lost := range map[string][]*api.Config{"with lost objects": {config("lost")}, "with the same objects": nil} {
 		i := follow.Importer{Store: storetest.New(t)}
 		clusters := []*api.Cluster{{ID: "swarm"}}
-		if err := i.Restore(t.Context(), 50, &api.StoreSnapshot{Clusters: clusters, Configs: lost}); err != nil {
+		if err := i.Reload(t.Context(), 50, &api.StoreSnapshot{Clusters: clusters, Configs: lost}); err != nil {
 			t.Fatal(err)
 		}
 		if err := i.Reload(t.Context(), 10, &api.StoreSnapshot{Clusters: clusters}); err != nil {

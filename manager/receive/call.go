@@ -173,7 +173,7 @@ func (c *call) errTimeout() error {
 func (c *call) decode(data mem.BufferSlice, m any) error {
 	buf := data.MaterializeToBuffer(c.pool)
 	defer buf.Free()
-	size, err := c.size(buf.ReadOnlyData(), m)
+	size, err := c.sizes.Of(buf.ReadOnlyData(), m, c.limits.Decoded)
 	if errors.Is(err, codec.ErrTooLarge) {
 		return c.tooLarge(fmt.Sprintf("request of %d bytes has too many elements: its decoded size", data.Len()), c.limits.Decoded)
 	}
@@ -190,14 +190,6 @@ func (c *call) decode(data mem.BufferSlice, m any) error {
 		return errkind.New(errkind.Invalid, "the request cannot be decoded: %v", err)
 	}
 	return nil
-}
-
-// size returns how much memory a message takes once it is decoded.
-func (c *call) size(data []byte, m any) (int, error) {
-	if _, raw := m.(*codec.Raw); raw {
-		return len(data), nil
-	}
-	return c.sizes.Of(data, m, c.limits.Decoded)
 }
 
 // reserve takes memory for a decoded message. It is released when the next message is received, or the call ends.

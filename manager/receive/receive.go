@@ -122,11 +122,6 @@ func (s Registrar) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	s.Server.RegisterService(&own, impl)
 }
 
-// Unknown makes the Receiver read the messages of methods that are not registered, for grpc.UnknownServiceHandler. They are codec.Raw.
-func (r *Receiver) Unknown(handle grpc.StreamHandler) grpc.StreamHandler {
-	return r.stream(handle, true)
-}
-
 func (r *Receiver) unary(handle grpc.MethodHandler) grpc.MethodHandler {
 	return func(srv any, ctx context.Context, own func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 		growStack(false)

@@ -21,7 +21,7 @@ import (
 func exportSwarm(t *testing.T, swarm *api.StoreSnapshot, on *testcluster.Machine, dir string) {
 	t.Helper()
 	s := storetest.NewLeader(t, "follower", store.Options{}).Auto(true).Store
-	if err := (follow.Importer{Store: s}).Restore(t.Context(), 1, swarm); err != nil {
+	if err := (follow.Importer{Store: s}).Reload(t.Context(), 1, swarm); err != nil {
 		t.Fatal(err)
 	}
 	key, err := age.GenerateX25519Identity()

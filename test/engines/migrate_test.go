@@ -1,15 +1,12 @@
 package engines
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
-	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -148,31 +145,4 @@ func TestMigrateKilled(t *testing.T) {
 		}
 		m.handBack()
 	})
-}
-
-// TestFollowerGivesUpItsVote upgrades a follower of release 0.2.0, without which a swarm of one manager has no quorum.
-func TestFollowerGivesUpItsVote(t *testing.T) {
-	prereq.Long(t)
-	testcluster.OnlyIfWide(t)
-	t.Parallel()
-	release := testcluster.Release{Number: "0.2.0"}.Program(t)
-	s := newSwarm(t, 1, 0)
-	s.machines[1].Program = release
-	f := s.follow()
-	s.must("config", "create", "before", s.dir+"/key")
-	f.same(s.engines[0])
-	f.kill()
-	s.machines[1].Program = filepath.Join(testcluster.Binaries(t), "managerd")
-	f.start()
-	testcluster.Wait(t, "the follower to resign", func(context.Context) error {
-		if !strings.Contains(f.process.Stderr(), "has given up its vote") {
-			return errors.New(f.process.Stderr())
-		}
-		return nil
-	})
-	s.must("config", "rm", "before")
-	f.same(s.engines[0])
-	f.says("removed", "config", "history", "before")
-	f.kill()
-	s.must("config", "create", "without", s.dir+"/key")
 }

@@ -27,22 +27,22 @@ const (
 // attendance keeps this manager's node in the swarm as an engine does: with a session at the dispatcher. So `docker node ls` shows it as ready, and
 // it learns of new roots and when to renew its certificate. A swarm cannot replace its root while a node does not report that it has the new one.
 type attendance struct {
-	*Member
+	*Observer
 	conn  grpc.ClientConnInterface // to the leader
 	due   time.Time                // when the certificate is to be renewed
 	pause *backoff.ExponentialBackOff
 }
 
-func newAttendance(m *Member) *attendance {
+func newAttendance(o *Observer) *attendance {
 	pause := &backoff.ExponentialBackOff{InitialInterval: firstPause, MaxInterval: longestPause, Multiplier: 2}
-	return &attendance{Member: m, conn: m.forward, due: m.keys.Valid().Renewal(), pause: pause}
+	return &attendance{Observer: o, conn: o.forward, due: o.keys.Valid().Renewal(), pause: pause}
 }
 
 // run has one session after another, until ctx ends. No error is final: without a session, the member still follows.
 func (a *attendance) run(ctx context.Context) error {
 	for {
 		if err := a.session(ctx); err != nil && ctx.Err() == nil {
-			a.cfg.Logger.Debug("the session with the swarm's dispatcher has ended", "err", err)
+			a.logger.Debug("the session with the swarm's dispatcher has ended", "err", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -54,7 +54,7 @@ func (a *attendance) run(ctx context.Context) error {
 
 // session has one session. It ends after the certificate was changed, because the next one reports it.
 func (a *attendance) session(ctx context.Context) error {
-	b, err := folder(a.cfg.Dir).certificate()
+	b, err := a.dir.certificate()
 	if err != nil {
 		return err
 	}
@@ -105,8 +105,10 @@ func (a *attendance) listen(ctx context.Context, group *errgroup.Group, descript
 		if first {
 			group.Go(func() error { return beat(ctx, client, m.SessionID) })
 		}
-		if err := report(ctx, to, m); err != nil {
-			return err
+		select {
+		case to <- m:
+		case <-ctx.Done():
+			return ctx.Err()
 		}
 	}
 }
@@ -152,11 +154,11 @@ func (a *attendance) renew(ctx context.Context, b ca.Bundle) error {
 		err = a.use(b)
 	}
 	if err != nil {
-		a.cfg.Logger.Warn("could not renew this manager's certificate for the swarm", "until", a.keys.Valid().Until, "err", err)
+		a.logger.Warn("could not renew this manager's certificate for the swarm", "until", a.keys.Valid().Until, "err", err)
 		return err
 	}
 	a.due = a.keys.Valid().Renewal()
-	a.cfg.Logger.Info("renewed this manager's certificate for the swarm", "until", a.keys.Valid().Until)
+	a.logger.Info("renewed this manager's certificate for the swarm", "until", a.keys.Valid().Until)
 	return errChanged
 }
 
@@ -165,7 +167,7 @@ func (a *attendance) use(b ca.Bundle) error {
 	if err := newKeychain().Replace(b); err != nil {
 		return err
 	}
-	if err := folder(a.cfg.Dir).setCertificate(b); err != nil {
+	if err := a.dir.setCertificate(b); err != nil {
 		return err
 	}
 	return a.keys.Replace(b)

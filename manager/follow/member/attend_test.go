@@ -73,7 +73,7 @@ func TestRenewal(t *testing.T) {
 				}
 				swarm := &authority{root: root, role: ca.Manager}
 				c.change(swarm)
-				a := newAttendance(&Member{cfg: Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)}, keys: keys, forward: &forwarder{}})
+				a := newAttendance(&Observer{dir: folder(dir), logger: slog.New(slog.DiscardHandler), keys: keys, forward: &forwarder{}})
 				a.conn = swarm
 				err = a.untilChanged(t.Context(), b, nil)
 				if c.renewed != errors.Is(err, errChanged) {

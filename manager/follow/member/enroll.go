@@ -2,7 +2,9 @@ package member
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -10,6 +12,8 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 )
+
+const joinTimeout = time.Minute
 
 // Swarm describes a swarm that this manager may join.
 type Swarm struct {
@@ -56,6 +60,18 @@ func Enroll(ctx context.Context, path, addr, token string) (s Swarm, err error) 
 		}
 		return known.note(r.Nodes, false)
 	}), addr)
+}
+
+func explain(err error, addr string) error {
+	if err == nil {
+		return nil
+	}
+	e := &errkind.Error{Kind: errkind.Of(err), Hint: errkind.Hint(err), Err: err}
+	e.Msg = fmt.Sprintf("join the swarm through %s: %v", addr, err)
+	if e.Hint == "" {
+		e.Hint = "check that a manager of the swarm answers at " + addr + ": docker node ls"
+	}
+	return e
 }
 
 // enroll returns the certificate of an earlier attempt, or gets one.

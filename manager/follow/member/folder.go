@@ -10,19 +10,18 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/host/durable"
-	"holdfast/manager/state/raft/storage"
 )
 
-// folder is a member's folder. It has the certificate with its key, the roster, and the log.
+const hintRejoin = "run managerd follow --leave, and then follow the swarm again; the recorded history is kept"
+
+// folder is a member's folder. It has the certificate with its key, and the roster.
 type folder string
 
 func (f folder) certificateFile() string { return filepath.Join(string(f), "certificate.pem") }
 func (f folder) rosterFile() string      { return filepath.Join(string(f), "members.json") }
 
-// log returns the folder of the log. Without keys, only its owner can be read.
-func (f folder) log(keys *storage.Keys) storage.Dir {
-	return storage.Dir{FS: storage.OS(), Path: filepath.Join(string(f), "raft"), Keys: keys}
-}
+// voterLog returns the directory in which a voter has kept its copy of the swarm's Raft log.
+func (f folder) voterLog() string { return filepath.Join(string(f), "raft") }
 
 // certificate returns the member's certificate, or an empty bundle if there is none.
 func (f folder) certificate() (ca.Bundle, error) {

@@ -13,11 +13,10 @@ type leadership struct {
 	id   uint64          // 0: nobody, as far as this member knows
 	ctx  context.Context //nolint:containedctx // ends with the leadership
 	over context.CancelCauseFunc
-	next chan struct{} // closed when it changes
 }
 
 func newLeadership() *leadership {
-	return &leadership{ctx: context.Background(), over: func(error) {}, next: make(chan struct{})}
+	return &leadership{ctx: context.Background(), over: func(error) {}}
 }
 
 func errNoLeader() error {
@@ -34,15 +33,13 @@ func (l *leadership) set(id uint64) {
 	l.over(errkind.New(errkind.NoLeader, "the swarm's leader has changed").WithHint("try again"))
 	l.id = id
 	l.ctx, l.over = context.WithCancelCause(context.Background())
-	close(l.next)
-	l.next = make(chan struct{})
 }
 
-// get returns the leader, and a channel that is closed when another one, or none, leads.
-func (l *leadership) get() (id uint64, changed <-chan struct{}) {
+// get returns the Raft ID of the leader, or 0.
+func (l *leadership) get() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.id, l.next
+	return l.id
 }
 
 // with returns the leader, and a child of ctx that ends with the leadership.

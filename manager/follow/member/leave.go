@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -12,7 +11,6 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/manager/state/raft/storage"
 )
 
 const (
@@ -21,8 +19,8 @@ const (
 	leavePause   = time.Second
 )
 
-// Leave removes this manager from the swarm: first from the Raft group, then its node. It may be called while Run runs, in another process too,
-// which then ends with ErrRemoved. It may be repeated after an error. It leaves the folder as it is.
+// Leave removes this manager's node from the swarm, and before that its vote, if it has one. It may be called while an Observer runs, in
+// another process too, which then ends with ErrRemoved. It may be repeated after an error. It leaves the folder as it is.
 func Leave(ctx context.Context, dir string) error {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
@@ -39,11 +37,6 @@ func Leave(ctx context.Context, dir string) error {
 		return err
 	}
 	l := &leaver{nodeID: c.Owner.Name, keys: keys, roster: r}
-	id, err := storage.ReadIdentity(folder(dir).log(nil))
-	if err != nil && !errors.Is(err, storage.ErrNoLog) { // without a log it has only a node
-		return err
-	}
-	l.raftID = id.RaftID
 	for {
 		err := l.throughAny(ctx)
 		if err == nil {
@@ -53,8 +46,7 @@ func Leave(ctx context.Context, dir string) error {
 		case <-time.After(leavePause):
 		case <-ctx.Done():
 			return errkind.New(errkind.Refused, "could not leave the swarm: %v", err).
-				WithHint("if the swarm has no quorum without this follower, start the follower and try again. "+
-					"Or remove its node on a manager of the swarm: "+
+				WithHint("try again when the swarm has a leader. Or remove the follower's node on a manager of the swarm: "+
 					"docker node demote %s && docker node rm --force %[1]s", l.nodeID)
 		}
 	}
@@ -63,7 +55,6 @@ func Leave(ctx context.Context, dir string) error {
 // leaver removes a manager from the swarm.
 type leaver struct {
 	nodeID string
-	raftID uint64 // 0: it is no member
 	keys   *ca.Keychain
 	roster *roster
 }
@@ -71,10 +62,7 @@ type leaver struct {
 // throughAny tries all managers. Only the leader can remove a node.
 func (l *leaver) throughAny(ctx context.Context) error {
 	var errs []error
-	for id, addr := range l.roster.members() {
-		if id == l.raftID {
-			continue
-		}
+	for _, addr := range l.roster.members() {
 		err := l.through(ctx, addr)
 		if err == nil || saysRemoved(err) {
 			return nil
@@ -91,13 +79,14 @@ func (l *leaver) through(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, leaveTry)
 	defer cancel()
 	return withConn(addr, l.keys.Client(), func(conn grpc.ClientConnInterface) error {
-		if l.raftID != 0 {
-			_, err := api.NewRaftMembershipClient(conn).Leave(ctx, &api.LeaveRequest{Node: &api.RaftMember{RaftID: l.raftID}})
-			if err != nil && !strings.Contains(err.Error(), "was removed during cluster lifetime") { // SwarmKit's answer to a second call
+		control := api.NewControlClient(conn)
+		own, err := control.GetNode(ctx, &api.GetNodeRequest{NodeID: l.nodeID})
+		if err == nil {
+			if err := removeVote(ctx, conn, own.Node); err != nil {
 				return err
 			}
+			_, err = control.RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: l.nodeID, Force: true})
 		}
-		_, err := api.NewControlClient(conn).RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: l.nodeID, Force: true})
 		if errkind.Is(errkind.FromStatus(err), errkind.NotFound) {
 			return nil
 		}

@@ -23,19 +23,16 @@ type Follower struct {
 	// Store is what the services write to.
 	Store *follow.Store
 
-	manager     *peers.Member
-	cfg         member.Config
-	join, token string
-	swarm       atomic.Pointer[Source] // nil while this manager does not follow
-	hasState    chan struct{}
+	manager  *peers.Member
+	dir      string                 // says how to reach the swarm
+	swarm    atomic.Pointer[Source] // nil while this manager does not follow
+	hasState chan struct{}
 }
 
-// NewFollower returns a follower. It gets a certificate through a manager of the swarm with a token, unless join is empty. It completes
-// cfg.
-func NewFollower(m *peers.Member, cfg member.Config, join, token string) *Follower {
-	f := &Follower{manager: m, cfg: cfg, join: join, token: token, hasState: make(chan struct{})}
+// NewFollower returns a follower of the swarm that a directory describes.
+func NewFollower(m *peers.Member, dir string) *Follower {
+	f := &Follower{manager: m, dir: dir, hasState: make(chan struct{})}
 	f.Store = &follow.Store{MemoryStore: m.Store, ClusterID: m.ClusterID, Leader: f.leader}
-	f.cfg.Store, f.cfg.Logger = f.Store.Importer(), m.Logger
 	return f
 }
 
@@ -44,7 +41,7 @@ func (f *Follower) HasState() <-chan struct{} { return f.hasState }
 
 // Run follows the swarm until ctx ends. After this manager has left the swarm, its history stays, and can still be read.
 func (f *Follower) Run(ctx context.Context) error {
-	m, cfg := f.manager, f.cfg
+	m := f.manager
 	ready := sync.OnceFunc(func() { close(f.hasState) })
 	if m.Node.WaitFor(ctx, func() bool { return m.Cluster().GetFollows() != "" && m.Node.Leading() }) != nil {
 		return nil
@@ -52,24 +49,12 @@ func (f *Follower) Run(ctx context.Context) error {
 	if f.Store.Followed() > 0 { // the history is of use also while the swarm does not answer
 		ready()
 	}
-	cfg.Swarm = m.Cluster().GetFollows()
-	if f.join != "" {
-		// With a certificate from earlier, it does not matter whether that manager answers.
-		if _, err := member.Observe(cfg); err != nil {
-			if _, err := member.Enroll(ctx, cfg.Dir, f.join, f.token); err != nil {
-				return err
-			}
-		}
-	}
-	if _, err := os.Stat(cfg.Dir); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(f.dir); errors.Is(err, fs.ErrNotExist) {
 		m.Logger.Warn("this follower has left the swarm, and serves only the recorded history")
 		ready()
 		return nil
 	}
-	if err := member.Resign(ctx, cfg); err != nil {
-		return err
-	}
-	swarm, err := Open(cfg.Dir, m.Logger)
+	swarm, err := Open(f.dir, m.Logger)
 	if err != nil {
 		return err
 	}
@@ -77,12 +62,12 @@ func (f *Follower) Run(ctx context.Context) error {
 	defer f.swarm.Store(nil)
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return swarm.Run(ctx) })
-	(&Copy{Importer: f.Store.Importer(), Swarm: cfg.Swarm}).Follow(ctx, swarm, m.Logger, ready)
+	(&Copy{Importer: f.Store.Importer(), Swarm: m.Cluster().GetFollows()}).Follow(ctx, swarm, m.Logger, ready)
 	err = group.Wait()
 	if errors.Is(err, member.ErrRemoved) {
 		m.Logger.Warn("this follower no longer follows the swarm, but still serves the recorded history", "err", err)
 		ready()
-		return os.RemoveAll(cfg.Dir)
+		return os.RemoveAll(f.dir)
 	}
 	return err
 }

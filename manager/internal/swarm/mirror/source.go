@@ -75,7 +75,7 @@ func Open(dir string, logger *slog.Logger) (*Source, error) {
 	} else if e != nil {
 		return e.openWhileIn(dir)
 	}
-	o, err := member.Observe(member.Config{Dir: dir, Logger: logger})
+	o, err := member.Observe(dir, logger)
 	if err != nil {
 		return nil, err
 	}

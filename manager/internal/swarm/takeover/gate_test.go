@@ -81,7 +81,7 @@ func TestGate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := withScratchCopy(t.Context(), empty, func(ctx context.Context, s *store.MemoryStore) error {
-			if err := (follow.Importer{Store: s}).Restore(ctx, 600, swarm); err != nil {
+			if err := (follow.Importer{Store: s}).Reload(ctx, 600, swarm); err != nil {
 				return err
 			}
 			own, err := convert(s, "swarm", nil, "", time.Now(), true)
