@@ -20,6 +20,9 @@ PREFIX ?= /usr/local
 DIST ?= dist
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
+# The commit of the last release.
+RELEASE ?= aa148222
+
 # Empty without git, as in an unpacked archive. sudo make install reads a checkout that another user owns.
 COMMIT ?= $(shell git -c safe.directory='$(CURDIR)' describe --always --abbrev=40 --dirty --exclude '*' 2>/dev/null)
 STAMP = -X holdfast/internal/version.commit=$(COMMIT)
@@ -103,9 +106,8 @@ vet: ## Run go vet, which is a part of lint, and needs no tool.
 	for module in $(MODULES); do $(GO) -C $$module vet ./...; done
 
 .PHONY: check-api
-check-api: $(TOOLS)/apicheck ## Fail if an exported Go name of a release is gone or has changed.
-	$(TOOLS)/apicheck . internal/testsupport/compat/testdata/interfaces/go
-	$(TOOLS)/apicheck contrib internal/testsupport/compat/testdata/interfaces/go-contrib
+check-api: $(TOOLS)/apidiff ## Fail if a Go name of the last release is gone or has changed, unless the changelog names it.
+	./scripts/check-api $(TOOLS)/apidiff $(RELEASE)
 
 .PHONY: check-tidy
 check-tidy: ## Fail if the go.mod of the main module, or of a module that uses it, is not tidy.
@@ -255,9 +257,6 @@ bench-etcd: ## Compare the store with etcd, for about half an hour. BENCH="-work
 bench-strain: ## Compare small writes beside disturbances with etcd, for about four minutes.
 	$(GO) -C bench run . -works strain -rounds 3 -time 3s $(BENCH)
 
-# RELEASE is the commit of the last release.
-RELEASE ?= c1ac300a
-
 .PHONY: bench-release
 bench-release: ## Compare the checkout with the last release, for about five minutes. Run it after a change to the write path.
 	$(GO) -C bench run . -release $(RELEASE) -works create,transaction,get,list $(BENCH)
@@ -294,6 +293,7 @@ help: ## List the targets.
 		}' $(MAKEFILE_LIST)
 
 # Import paths of the tools from other projects.
+apidiff.path := golang.org/x/exp/cmd/apidiff
 protoc-gen-gogofaster.path := github.com/gogo/protobuf/protoc-gen-gogofaster
 protoc-gen-go-grpc.path := google.golang.org/grpc/cmd/protoc-gen-go-grpc
 golangci-lint.path := github.com/golangci/golangci-lint/v2/cmd/golangci-lint

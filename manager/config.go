@@ -62,11 +62,6 @@ type Config struct {
 	Anonymous receive.StrangerLimits
 	// Ready is called once, when there is a leader and this manager has caught up with it. It may be nil.
 	Ready func(Ready)
-	// ReadyTimeout makes Run fail if this manager has not caught up far enough to be a voter by then; 0 means no limit. It does not limit
-	// how long a voter waits for a quorum.
-	//
-	// Deprecated: Use Start, whose context limits the whole start.
-	ReadyTimeout time.Duration
 
 	embedded  bool             // Start or Launch runs it
 	handsBack bool             // it only serves sessions, so that workers learn where to go

@@ -27,7 +27,6 @@ func fieldsByFlag() map[string]string {
 		"--listen-http-api":      "Config.HTTP.Listen",
 		"--http-api-group":       "Config.HTTP.Group",
 		"--plugin-engine":        "Config.PluginEngine",
-		"--ready-timeout":        "Config.ReadyTimeout",
 	}
 }
 

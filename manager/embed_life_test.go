@@ -102,7 +102,7 @@ func TestRecoveryWithoutAgree(t *testing.T) {
 		t.Fatal(err)
 	}
 	stopEmbedded(t, holdfasttest.Start(t, cfg))
-	if _, err := manager.ForceNewCluster(cfg.StateDir, "", nil, nil); err != nil {
+	if _, err := manager.ForceNewCluster(cfg.StateDir, "", nil, manager.Refounding{}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if m := holdfasttest.Start(t, cfg); m.NodeID != kept.NodeID {
@@ -127,7 +127,7 @@ func TestBackupAfterRecovery(t *testing.T) {
 	cfg, first := embeddedConfig(t, "b"), must(filepath.Glob(filepath.Join(dir, "*.backup")))[0]
 	must(manager.Restore(cfg.StateDir, "127.0.0.1:0", cfg.Hostname, first, []age.Identity{key}, nil))
 	backUp(cfg)
-	must(manager.ForceNewCluster(cfg.StateDir, "", nil, nil))
+	must(manager.ForceNewCluster(cfg.StateDir, "", nil, manager.Refounding{}, nil))
 	backUp(cfg)
 }
 

@@ -287,8 +287,3 @@ type Counters struct {
 func (m *Manager) Counters() Counters {
 	return Counters{Log: m.member.Node.LogMetrics(), Store: m.member.Store.Status()}
 }
-
-// Leading reports whether this manager is the leader, as far as it knows.
-//
-// Deprecated: Ask for the cluster's status with a client, which names the leader.
-func (m *Manager) Leading() bool { return m.member.Node.Leading() }

@@ -15,6 +15,7 @@ import (
 	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
 	"holdfast/manager/controllers"
+	"holdfast/manager/controllers/volumes"
 	"holdfast/manager/internal/engines/plugins"
 	"holdfast/manager/internal/journal"
 	"holdfast/manager/internal/member/peers"
@@ -175,7 +176,7 @@ func (s *services) leaderTasks() []leader.Task {
 		}),
 		controls(&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock}),
 		controls(&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID}),
-		&controllers.Volumes{
+		&volumes.Controller{
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
 			ConnectedFor: s.workers.ConnectedFor, Go: s.driverCalls.Go,
 		},

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/backup"
 	"holdfast/manager/internal/recovery"
 	"holdfast/manager/state/store"
 )
@@ -50,7 +50,7 @@ func TestReleasedDirectoryWithExpiredCertificate(t *testing.T) {
 
 func TestReleasedBackup(t *testing.T) {
 	forEachFixture(t, "backup", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		identities, err := backup.Keys{IdentityFile: dir.file("key")}.Identities()
+		identities, err := backupfile.Keys{IdentityFile: dir.file("key")}.Identities()
 		noError(t, err)
 		s, madeAt, err := recovery.ReadBackup(dir.file("backup"), identities)
 		noError(t, err)

@@ -150,7 +150,7 @@ func (m *Manager) stop() {
 
 // ready calls Config.Ready once this manager has caught up with a leader, and all conditions that are not nil are closed.
 func (m *Manager) ready(ctx context.Context, conditions ...<-chan struct{}) error {
-	switch err := m.member.WaitReady(ctx, m.cfg.ReadyTimeout); {
+	switch err := m.member.WaitReady(ctx); {
 	case ctx.Err() != nil:
 		return nil
 	case err != nil:

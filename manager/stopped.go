@@ -41,25 +41,15 @@ func Init(stateDir, addr, hostname string, settings ...func(*api.Cluster)) (Crea
 // Restore creates a new incarnation of a cluster from a backup, in an empty state folder. Its only member is the manager that is started
 // there later, at addr. If addr is empty, the manager gets a former manager's address if this machine has one; Kept.Addr has the result.
 // It fails with errkind.Exists if the folder is not empty, and with errkind.Refused while managers that the backup names have a quorum. If
-// it is interrupted, it can be called again.
+// it is interrupted, it can be called again. To restore with options, call the method of Refounding.
 func Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
-	return RestoreWith(Refounding{}, stateDir, addr, hostname, file, with, agree)
-}
-
-// RestoreWith is Restore with options.
-func RestoreWith(o Refounding, stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (Kept, error) {
-	return recovery.Restore(stateDir, addr, hostname, file, with, o, agree)
+	return Refounding{}.Restore(stateDir, addr, hostname, file, with, agree)
 }
 
 // ForceNewCluster makes a stopped manager the only one of its cluster, after a majority was lost. The cluster goes on with everything that
 // is in this manager's log. addr is the manager's new address, or "" if it has not changed. unlockKey is called if managers are locked. The
-// old log stays in the state folder. It fails with errkind.Refused while the other managers have a quorum.
-func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), agree Agree) (Kept, error) {
-	return ForceNewClusterWith(Refounding{}, stateDir, addr, unlockKey, agree)
-}
-
-// ForceNewClusterWith is ForceNewCluster with options.
-func ForceNewClusterWith(o Refounding, stateDir, addr string, unlockKey func() ([]byte, error), agree Agree) (Kept, error) {
+// old log stays in the state folder. It fails with errkind.Refused while the other managers have a quorum, unless o.Force is set.
+func ForceNewCluster(stateDir, addr string, unlockKey func() ([]byte, error), o Refounding, agree Agree) (Kept, error) {
 	return recovery.ForceNewCluster(stateDir, addr, unlockKey, o, agree)
 }
 

@@ -323,22 +323,6 @@ func (c *Cache[T]) OwnedBy(owner string) ([]Item[T], error) {
 	return c.decodeAll(owned)
 }
 
-// List is Items without an error. It leaves out the items that do not fit T, and still answers when the cache has stopped.
-//
-// Deprecated: Use Items, which reports both.
-func (c *Cache[T]) List() []Item[T] {
-	items, _ := c.decodeAll(c.all())
-	return items
-}
-
-// By is Find without an error. It leaves out the items that do not fit T, and still answers when the cache has stopped.
-//
-// Deprecated: Use Find, which reports both.
-func (c *Cache[T]) By(key string) []Item[T] {
-	items, _ := c.decodeAll(c.withKey(key))
-	return items
-}
-
 func (c *Cache[T]) all() []cached {
 	c.mu.RLock()
 	defer c.mu.RUnlock()

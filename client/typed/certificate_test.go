@@ -114,7 +114,7 @@ func TestCacheFollowsScope(t *testing.T) {
 		check(t, err)
 		check(t, cache.Sync(f.ctx))
 		var names []string
-		for _, w := range cache.List() {
+		for _, w := range must(cache.Items()) {
 			names = append(names, w.Name)
 		}
 		want(t, strings.Join(names, " "), c.want)

@@ -97,10 +97,10 @@ func TestCacheAndReconcile(t *testing.T) {
 	check(t, err)
 	_, err = cache.Get("bad")
 	wantError(t, err, errkind.Invalid, "cannot be decoded into the Go type")
-	want(t, len(cache.List()), 2)
+	want(t, len(must(cache.Items())), 2)
 
 	withPaint := paintCache.Triggers(func(p item) (names []string) {
-		for _, w := range cache.By(p.Name) {
+		for _, w := range must(cache.Find(p.Name)) {
 			names = append(names, w.Name)
 		}
 		return names
@@ -116,7 +116,7 @@ func TestCacheAndReconcile(t *testing.T) {
 	want(t, receive(f, reconciled), "bad")
 	check(t, paints.Create(f.ctx, item{Name: "red"}))
 	want(t, receive(f, reconciled), "a")
-	want(t, cache.By("blue")[0].Name, "b")
+	want(t, must(cache.Find("blue"))[0].Name, "b")
 
 	check(t, cache.Err())
 	cancel()

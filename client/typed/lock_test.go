@@ -34,11 +34,11 @@ func (f *fixture) awaitQueue(n int) []item {
 	f.t.Helper()
 	cache, err := f.open("lock-queue").Cache(f.ctx)
 	check(f.t, err)
-	for len(cache.List()) != n {
+	for len(must(cache.Items())) != n {
 		check(f.t, f.ctx.Err())
 		time.Sleep(time.Millisecond)
 	}
-	return cache.List()
+	return must(cache.Items())
 }
 
 func TestLockIsFair(t *testing.T) {

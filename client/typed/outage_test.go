@@ -210,7 +210,7 @@ func TestSessionsEndWithTheirIncarnation(t *testing.T) {
 	check(t, errors.Join(err, f.Create(ctx, item{Name: "claim", Session: session.ID()}), f.Create(ctx, item{Name: "plain", TTL: time.Hour})))
 
 	check(t, m.Stop())
-	_, err = manager.ForceNewCluster(cfg.StateDir, "", nil, nil)
+	_, err = manager.ForceNewCluster(cfg.StateDir, "", nil, manager.Refounding{}, nil)
 	check(t, err)
 	m, err = manager.Start(ctx, cfg)
 	check(t, err)

@@ -45,9 +45,14 @@ func TestNewListReplacesTheCache(t *testing.T) {
 	defer stop()
 	clear(changed)
 	c.apply(listOf("changed=blue", "new=red", "same=red"))
-	red := c.By("red")
-	if len(c.List()) != 3 || len(red) != 2 || red[0].Name != "new" || len(c.By("blue")) != 1 {
-		t.Errorf("the cache has %v, and the red ones are %v", c.List(), red)
+	all, allErr := c.Items()
+	red, redErr := c.Find("red")
+	blue, blueErr := c.Find("blue")
+	if err := errors.Join(allErr, redErr, blueErr); err != nil {
+		t.Fatal(err)
+	}
+	if len(all) != 3 || len(red) != 2 || red[0].Name != "new" || len(blue) != 1 {
+		t.Errorf("the cache has %v, and the red ones are %v", all, red)
 	}
 	if got := fmt.Sprint(changed); got != "map[changed:true gone:true new:true]" {
 		t.Errorf("listeners were told about %s", got)

@@ -105,7 +105,7 @@ func TestTablesWithScope(t *testing.T) {
 	// The newest revision is one that the certificate cannot see. The cache must reach it all the same.
 	admin.add("theirs-too")
 	check(t, cache.Sync(f.ctx))
-	if cached := cache.List(); len(cached) != 1 || cached[0].Value.Color != "blue" {
+	if cached := must(cache.Items()); len(cached) != 1 || cached[0].Value.Color != "blue" {
 		t.Errorf("the cache has %v", cached)
 	}
 

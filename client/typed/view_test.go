@@ -21,7 +21,7 @@ func TestViews(t *testing.T) {
 	} {
 		cache, err := view.Cache(f.ctx)
 		check(t, err)
-		want(t, len(cache.List()), 1)
+		want(t, len(must(cache.Items())), 1)
 		var changes []typed.Change[widget]
 		for c, err := range view.Follow(f.ctx, "", "") {
 			check(t, err)

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -44,11 +43,6 @@ func TestReleasedJSONFields(t *testing.T) {
 		if err := filepath.WalkDir(dir, visit); err != nil {
 			t.Fatal(err)
 		}
-	}
-	// The record has the types under the name of the package from which they have moved.
-	moved := regexp.MustCompile(`\b(listing|past|verbs)\.`)
-	for i, line := range lines {
-		lines[i] = moved.ReplaceAllString(line, "command.")
 	}
 	compat.Check(t, "ctl-json", lines)
 }

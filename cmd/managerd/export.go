@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/secretenv"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
-	"holdfast/manager/backup"
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/swarmdir"
 )
@@ -22,7 +22,7 @@ import (
 func (p *program) exportCommand() *cobra.Command {
 	var advertise string
 	var accept []string
-	keys := backup.Keys{}
+	keys := backupfile.Keys{}
 	cmd := &cobra.Command{
 		Use:   "export-swarm FILE DIR",
 		Short: "Recreate a Docker swarm from a backup",
@@ -84,12 +84,12 @@ func aboutAdvertiseAddr(err error) error {
 }
 
 // readBackup returns the objects of the swarm that are in a backup.
-func readBackup(path string, keys backup.Keys) (_ *api.StoreSnapshot, err error) {
+func readBackup(path string, keys backupfile.Keys) (_ *api.StoreSnapshot, err error) {
 	with, err := keys.Identities()
 	if err != nil {
 		return nil, err
 	}
-	f, err := backup.Open(path, with...)
+	f, err := backupfile.Open(path, with...)
 	if err != nil {
 		return nil, err
 	}

@@ -7,15 +7,15 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/clusterstate"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
-	"holdfast/manager/backup"
 )
 
 // handBackCommand returns the command that gives a cluster to Docker while no manager runs.
 func (p *program) handBackCommand() *cobra.Command {
-	o, keys, yes := manager.HandBackOptions{UnlockKey: askUnlockKey}, backup.Keys{}, false
+	o, keys, yes := manager.HandBackOptions{UnlockKey: askUnlockKey}, backupfile.Keys{}, false
 	var dryRun, abort bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [BACKUP]",

@@ -2,8 +2,10 @@ package main
 
 import (
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/host/settings"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
@@ -52,12 +54,15 @@ func (p *program) joinCommand() *cobra.Command {
 			return nil
 		},
 	}
-	o.addFlags(cmd.Flags())
-	deprecate(cmd.Flags(), "pass the manager's address as the HOST:PORT argument", "join-addr")
-	deprecate(cmd.Flags(), "pass it to managerd when you start the manager",
-		"listen-gossip", "listen-metrics", "listen-docker-api", "docker-api-group", "docker-engine", "plugin-engine", "audit-log",
-		"listen-http-api", "http-api-group", "backup-dir", "backup-key", "backup-every", "backup-keep",
-		"handshake-timeout", "max-anonymous", "max-anonymous-per-address", "max-anonymous-streams", "max-anonymous-calls")
+
+	ofManager := pflag.NewFlagSet("", pflag.ContinueOnError)
+	o.addFlags(ofManager)
+	for _, name := range []string{
+		"state-dir", controlFlagName, settings.Listen, settings.Advertise, settings.Hostname,
+		"join-token", "join-token-file", "replace", "log-level", "log-format",
+	} {
+		cmd.Flags().AddFlag(ofManager.Lookup(name))
+	}
 	cmd.Flags().Lookup("log-level").DefValue, o.logLevel = "warn", "warn"
 	return cmd
 }

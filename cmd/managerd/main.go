@@ -60,7 +60,6 @@ func (p *program) rootCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
 	root.Version = versionText()
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
-		warnOfDeprecated(cmd)
 		return fromEnvironment(cmd, args)
 	}
 	root.AddCommand(p.initCommand(), p.joinCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(),

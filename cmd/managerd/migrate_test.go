@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -93,7 +92,6 @@ func TestFormat1IsRecognised(t *testing.T) {
 	for _, line := range []string{
 		listen, "run" + listen, listen + join, listen + join + " --replace m1", "dev", "init" + advertise, "verify", "force-new-cluster -y",
 		"restore -y backup" + advertise, "follow --leave", "follow 127.0.0.1:1 --token x --listen-remote-api 127.0.0.1:0",
-		listen + " --ready-timeout 1m --release-driver object",
 	} {
 		expectRun(t, exitError, "managerd migrate "+old, append(strings.Fields(line), "--state-dir", old)...)
 	}
@@ -176,27 +174,4 @@ func TestMigrateAfterInterruption(t *testing.T) {
 	expectRun(t, exitError, "has not finished", "dev", "--state-dir", dir)
 	expectRun(t, exitDone, "Migrated", "migrate", old, dir)
 	expectRun(t, exitDone, "is intact", "verify", "--state-dir", dir)
-}
-
-func TestDeprecatedFlags(t *testing.T) {
-	out := expectRun(t, exitUsage, "managerd migrate --releases",
-		"--state-dir", format1Dir(t, "sqlite"), "--release-driver", "sql=postgres://user:hush@127.0.0.1/db")
-	if strings.Contains(out, "hush") {
-		t.Error("the password was printed")
-	}
-	if help := expectRun(t, exitDone, "migrate", "--help"); strings.Contains(help, "deprecated") {
-		t.Errorf("the help shows deprecated flags:\n%s", help)
-	}
-}
-
-func TestReadyTimeout(t *testing.T) {
-	dir := t.TempDir()
-	migrated, err := manager.Migrate(format1Dir(t, "sqlite"), dir, manager.MigrateOptions{})
-	noError(t, err)
-	first, _ := startMigrated(t, dir)
-	cfg := manager.Config{StateDir: t.TempDir(), Join: first.Remote, Token: migrated.Tokens.Manager, Logger: slog.New(slog.DiscardHandler)}
-	noError(t, (&deprecatedFlags{readyTimeout: time.Nanosecond}).apply(&cfg))
-	if _, err := manager.Start(t.Context(), cfg); !errkind.Is(err, errkind.DeadlineReached) {
-		t.Errorf("joining within a nanosecond: %v", err)
-	}
 }

@@ -17,12 +17,12 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/internal/terminal/manual"
 	"holdfast/manager"
-	"holdfast/manager/backup"
 )
 
 // refounding are the flags of the commands after which a cluster goes on with one manager.
@@ -59,7 +59,7 @@ local volumes wait for their node instead, until you drain or remove it.`
 // restoreCommand returns the command that restores a cluster from a backup.
 func (p *program) restoreCommand() *cobra.Command {
 	var o refounding
-	keys := backup.Keys{}
+	keys := backupfile.Keys{}
 	cmd := &cobra.Command{
 		Use:     "restore FILE",
 		Short:   "Restore a cluster from a backup into an empty state directory",
@@ -82,7 +82,7 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			kept, err := manager.RestoreWith(o.Refounding, o.stateDir, o.advertise, hostname, args[0], with, func(k manager.Kept) error {
+			kept, err := o.Restore(o.stateDir, o.advertise, hostname, args[0], with, func(k manager.Kept) error {
 				p.printf("%s contains %s.\n", args[0], describe(k, time.Now()))
 				if !o.Trial {
 					p.printUndone(k)
@@ -148,7 +148,7 @@ func (p *program) forceCommand() *cobra.Command {
 			if _, err := settings.Read(o.stateDir); err != nil { // before anything is changed
 				return err
 			}
-			kept, err := manager.ForceNewClusterWith(o.Refounding, o.stateDir, o.advertise, askUnlockKey, func(k manager.Kept) error {
+			kept, err := manager.ForceNewCluster(o.stateDir, o.advertise, askUnlockKey, o.Refounding, func(k manager.Kept) error {
 				p.printf("%s contains %s.\n", o.stateDir, describe(k, time.Now()))
 				for _, other := range k.Others {
 					p.printf("Manager %s at %s will not be able to rejoin with its current state.\n", other.Hostname, other.Addr)

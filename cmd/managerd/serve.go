@@ -14,6 +14,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/duration"
 	"holdfast/internal/version"
@@ -86,7 +87,6 @@ SIGINT, it transfers leadership, finishes the calls in progress, and exits. On S
 // serveCommand returns the command that runs a manager. It exists under two names, managerd and managerd run.
 func (p *program) serveCommand(use string) *cobra.Command {
 	var o options
-	var deprecated deprecatedFlags
 	cmd := &cobra.Command{
 		Use:   use,
 		Short: "Run one manager of a Holdfast cluster",
@@ -95,9 +95,6 @@ func (p *program) serveCommand(use string) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, err := o.config(p.stderr)
 			if err != nil {
-				return err
-			}
-			if err := deprecated.apply(&cfg); err != nil {
 				return err
 			}
 			p.started = true
@@ -109,7 +106,6 @@ func (p *program) serveCommand(use string) *cobra.Command {
 		},
 	}
 	o.addFlags(cmd.Flags())
-	deprecated.addFlags(cmd.Flags())
 	return cmd
 }
 
@@ -220,7 +216,7 @@ func (o *options) backups() (*backup.Schedule, error) {
 	if o.backupDir == "" {
 		return nil, nil //nolint:nilnil // there is no schedule
 	}
-	to, err := backup.Recipients(o.backupKeys, nil)
+	to, err := backupfile.Recipients(o.backupKeys, nil)
 	switch {
 	case err != nil:
 		return nil, errkind.Field("--backup-key", "is not an age public key, which begins with age1")

@@ -17,11 +17,11 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/commandline"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager"
-	"holdfast/manager/backup"
 	"holdfast/manager/follow/member"
 )
 
@@ -267,13 +267,13 @@ func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
 // recipients returns who can decrypt the backup.
 func (o *takingOver) recipients() ([]age.Recipient, error) {
 	if len(o.backupKeys) > 0 {
-		return backup.Recipients(o.backupKeys, nil)
+		return backupfile.Recipients(o.backupKeys, nil)
 	}
 	var passphrase, again string
 	var err error
 	switch in := cli.System(); {
 	case o.passphraseFile != "":
-		passphrase, err = backup.ReadPassphrase(o.passphraseFile)
+		passphrase, err = backupfile.ReadPassphrase(o.passphraseFile)
 	case !in.InIsTerminal():
 		err = errkind.New(errkind.Invalid, "--passphrase-file or --backup-key is required: a backup is always encrypted")
 	default:

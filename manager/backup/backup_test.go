@@ -18,6 +18,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/manager/backup"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -79,8 +80,8 @@ func plain(t testing.TB, s *store.MemoryStore) []byte {
 	return b.Bytes()
 }
 
-func readAll(data []byte) (*backup.Contents, error) {
-	r, err := backup.NewReader(bytes.NewReader(data))
+func readAll(data []byte) (*backupfile.Contents, error) {
+	r, err := backupfile.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func TestStoreLoadsBackup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := backup.Open(path, key)
+	f, err := backupfile.Open(path, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +120,7 @@ func TestStoreLoadsBackup(t *testing.T) {
 }
 
 func TestContents(t *testing.T) {
-	r, err := backup.NewReader(bytes.NewReader(plain(t, filled(t))))
+	r, err := backupfile.NewReader(bytes.NewReader(plain(t, filled(t))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +206,7 @@ func TestFileIsWhole(t *testing.T) {
 		if err := os.WriteFile(path, before[:size], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		f, err := backup.Open(path, key)
+		f, err := backupfile.Open(path, key)
 		if err == nil {
 			_, err = f.ReadAll(nil)
 			err = errors.Join(err, f.Close())
@@ -243,7 +244,8 @@ func TestKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	passphrase.SetWorkFactor(10)
-	recipients, err := backup.Recipients([]string{other.Recipient().String()}, []string{file("recipients", "# jane\n"+key.Recipient().String()+"\n")})
+	recipientsFile := file("recipients", "# jane\n"+key.Recipient().String()+"\n")
+	recipients, err := backupfile.Recipients([]string{other.Recipient().String()}, []string{recipientsFile})
 	if err != nil || len(recipients) != 2 {
 		t.Fatalf("%v, %v", recipients, err)
 	}
@@ -259,25 +261,25 @@ func TestKeys(t *testing.T) {
 	identity := file("identity", key.String())
 	for _, c := range []struct {
 		file string
-		keys backup.Keys
+		keys backupfile.Keys
 		want string // in the error, or "" for none
 	}{
-		{"keys", backup.Keys{IdentityFile: identity}, ""},
-		{"other", backup.Keys{IdentityFile: identity}, "is encrypted for different keys"},
-		{"keys", backup.Keys{}, "is encrypted for different keys"},
-		{"passphrase", backup.Keys{PassphraseFile: file("good", "correct horse\n")}, ""},
-		{"passphrase", backup.Keys{Ask: func() (string, error) { return "correct horse", nil }}, ""},
-		{"passphrase", backup.Keys{PassphraseFile: file("bad", "battery")}, "is encrypted with a different passphrase"},
-		{"passphrase", backup.Keys{PassphraseFile: file("empty", "\n")}, "empty is empty"},
-		{"passphrase", backup.Keys{IdentityFile: identity}, "the backup's passphrase is required"},
-		{"recipients", backup.Keys{IdentityFile: identity}, "is not a backup"},
-		{"none", backup.Keys{IdentityFile: identity}, "no such file"},
+		{"keys", backupfile.Keys{IdentityFile: identity}, ""},
+		{"other", backupfile.Keys{IdentityFile: identity}, "is encrypted for different keys"},
+		{"keys", backupfile.Keys{}, "is encrypted for different keys"},
+		{"passphrase", backupfile.Keys{PassphraseFile: file("good", "correct horse\n")}, ""},
+		{"passphrase", backupfile.Keys{Ask: func() (string, error) { return "correct horse", nil }}, ""},
+		{"passphrase", backupfile.Keys{PassphraseFile: file("bad", "battery")}, "is encrypted with a different passphrase"},
+		{"passphrase", backupfile.Keys{PassphraseFile: file("empty", "\n")}, "empty is empty"},
+		{"passphrase", backupfile.Keys{IdentityFile: identity}, "the backup's passphrase is required"},
+		{"recipients", backupfile.Keys{IdentityFile: identity}, "is not a backup"},
+		{"none", backupfile.Keys{IdentityFile: identity}, "no such file"},
 	} {
 		with, err := c.keys.Identities()
 		if err != nil {
 			t.Fatal(err)
 		}
-		f, err := backup.Open(filepath.Join(dir, c.file), with...)
+		f, err := backupfile.Open(filepath.Join(dir, c.file), with...)
 		if err == nil {
 			_, err = f.ReadAll(nil)
 			err = errors.Join(err, f.Close())

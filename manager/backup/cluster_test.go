@@ -14,19 +14,19 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
-	"holdfast/manager/backup"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )
 
-func getBackup(ctx context.Context, conn *grpc.ClientConn) (*backup.Reader, error) {
+func getBackup(ctx context.Context, conn *grpc.ClientConn) (*backupfile.Reader, error) {
 	stream, err := holdfast.NewClusterClient(conn).GetBackup(ctx, &holdfast.GetBackupRequest{})
 	if err != nil {
 		return nil, err
 	}
-	return backup.NewReader(backup.Receive(stream))
+	return backupfile.NewReader(backupfile.Receive(stream))
 }
 
 // Any manager sends a backup while others write. It has everything that was acknowledged before, also the data of secrets, and a

@@ -1,14 +1,11 @@
-// Package backup makes and reads encrypted backups of a cluster. A backup has the whole replicated state at one revision:
+// Package backup makes encrypted backups of a cluster. A backup has the whole replicated state at one revision:
 // the objects with their secrets and keys, the change log, earlier versions, requests and members.
 //
 //	size, err := backup.Create("prod.backup", recipients, func(w io.Writer) error {
 //		return backup.Write(w, header, store.Image())
 //	})
-//	...
-//	f, err := backup.Open("prod.backup", identities...)
-//	...
-//	defer f.Close()
-//	contents, err := f.ReadAll(nil)
+//
+// Schedule makes backups at an interval, and manager.Restore creates a cluster from one.
 //
 // Managers send backups with GetBackup (see Sender), and the caller encrypts what it receives. So a passphrase never leaves
 // the caller's machine, and a manager needs no room on its disk.

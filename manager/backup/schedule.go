@@ -16,6 +16,7 @@ import (
 
 	"filippo.io/age"
 
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/manager/state/store"
 )
 
@@ -161,7 +162,7 @@ func (s *Schedule) save() error {
 	size, err := Create(name, s.To, func(w io.Writer) error {
 		from, to := io.Pipe()
 		go func() { to.CloseWithError(s.Write(to)) }()
-		r, err := NewReader(io.TeeReader(from, w))
+		r, err := backupfile.NewReader(io.TeeReader(from, w))
 		if err == nil {
 			_, err = r.ReadAll(nil)
 		}

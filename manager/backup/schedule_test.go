@@ -16,6 +16,7 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/manager/backup"
 	"holdfast/manager/state/store/storetest"
 )
@@ -86,7 +87,7 @@ func TestSchedule(t *testing.T) {
 	if err != nil || len(files) != 5 {
 		t.Fatalf("%v, %v: another file was removed", files, err)
 	}
-	f, err := backup.Open(files[0], key)
+	f, err := backupfile.Open(files[0], key)
 	if err != nil {
 		t.Fatal(err)
 	}

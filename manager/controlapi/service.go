@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/query"
 	"holdfast/manager/rules"
@@ -30,7 +31,7 @@ func (s *Server) GetService(ctx context.Context, req *api.GetServiceRequest) (*a
 		return nil, err
 	}
 	if req.InsertDefaults {
-		o = rules.WithDefaults(o)
+		o = servicespec.WithDefaults(o)
 	}
 	return &api.GetServiceResponse{Service: o}, nil
 }

@@ -127,7 +127,7 @@ func dismiss(tx *store.Tx, n *api.Node) error {
 	n = n.Copy()
 	n.ManagerStatus, n.Role, n.Spec.DesiredRole = nil, api.NodeRole_WORKER, api.NodeRole_WORKER
 	n.Certificate = api.Certificate{} // blocked below
-	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, rules.Dismissed
+	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, kinds.Dismissed
 	if _, err := store.Nodes.Update(tx, n); err != nil {
 		return err
 	}

@@ -163,7 +163,7 @@ func TestNodesAfterARestore(t *testing.T) {
 			t.Fatal(err)
 		}
 		next := storetest.NewLeader(t, "next", store.Options{}).Auto(true)
-		next.Restore(storetest.Save(t, old.Refound(peer(1))))
+		next.Restore(storetest.Save(t, old.RefoundCounted(peer(1))))
 		next.Elect(100)
 		defer start(t, next.Store, leader.Nodes{Raft: &group{}, Store: next.Store})()
 		synctest.Wait()

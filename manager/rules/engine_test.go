@@ -6,6 +6,7 @@ import (
 	"holdfast/api"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -30,7 +31,7 @@ func swarmsFirstNode() *api.Node {
 func TestRotationWaitsForEngineWithoutStoredCertificate(t *testing.T) {
 	for forced, want := range map[bool]int{false: 1, true: 0} {
 		c := &api.Cluster{RootCA: api.RootCA{RootRotation: &api.RootRotation{Forced: forced}}}
-		if got := rules.Outdated(c, []*api.Node{swarmsFirstNode(), {ID: "never connected"}}); len(got) != want {
+		if got := certificates.Outdated(c, []*api.Node{swarmsFirstNode(), {ID: "never connected"}}); len(got) != want {
 			t.Errorf("forced %v: the rotation waits for %v", forced, got)
 		}
 	}
@@ -44,7 +45,8 @@ func TestRemovalBlocksCertificateThatIsNotStored(t *testing.T) {
 		_, err := rules.RemoveNode(tx, n.ID, false)
 		return err
 	})
-	if err := rules.CheckOwner(w.Root(), ca.Identity{Name: n.ID, Role: ca.Manager, Cluster: c.ID}); !errkind.Is(err, errkind.NotAllowed) {
+	owner := ca.Identity{Name: n.ID, Role: ca.Manager, Cluster: c.ID}
+	if err := certificates.CheckOwner(w.Root(), owner); !errkind.Is(err, errkind.NotAllowed) {
 		t.Errorf("the certificate of the removed node gets %v", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -70,7 +71,7 @@ func TestEnginesGetKeysAfterRestore(t *testing.T) {
 			now, c := time.Unix(1_800_000_000, 0), &api.Cluster{}
 			renew := func() {
 				now = now.Add(12 * time.Hour)
-				if err := rules.RenewEngineKeys(c, now); err != nil {
+				if err := clusterkeys.RenewEngineKeys(c, now); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -92,18 +93,18 @@ func TestEnginesGetKeysAfterRestore(t *testing.T) {
 // checkFollows lets an engine return after some renewals, and checks it then and after each later one. used is the last lost number.
 func checkFollows(t *testing.T, name string, engine *keyring, c *api.Cluster, late int, used uint64) {
 	t.Helper()
-	if steps := rules.EngineKeySteps(c); steps == nil && late > 1 {
+	if steps := clusterkeys.EngineKeySteps(c); steps == nil && late > 1 {
 		return // it has missed keys as it would have without a restore
 	}
 	for i := range late + 4 {
 		if i == late {
-			for _, step := range rules.EngineKeySteps(c) {
+			for _, step := range clusterkeys.EngineKeySteps(c) {
 				engine.take(step)
 			}
 		}
 		if i >= late {
 			engine.take(c.NetworkBootstrapKeys)
-			keys := rules.GossipKeys(c)
+			keys := clusterkeys.GossipKeys(c)
 			missing := slices.ContainsFunc(keys, func(k []byte) bool {
 				return !slices.Contains(slices.Collect(maps.Values(engine.usable)), string(k))
 			})
@@ -111,7 +112,7 @@ func checkFollows(t *testing.T, name string, engine *keyring, c *api.Cluster, la
 				t.Errorf("%s: after %d renewals, a key is missing (%v), or it encrypts with the wrong one", name, i, missing)
 			}
 		}
-		if err := rules.RenewEngineKeys(c, time.Now()); err != nil || c.NetworkBootstrapKeys[2].LamportTime <= used {
+		if err := clusterkeys.RenewEngineKeys(c, time.Now()); err != nil || c.NetworkBootstrapKeys[2].LamportTime <= used {
 			t.Errorf("%s: number %d is used again, %v", name, c.NetworkBootstrapKeys[2].LamportTime, err)
 		}
 	}

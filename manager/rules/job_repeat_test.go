@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -25,7 +26,7 @@ func deployFrom(source rules.Source, change func(*api.ServiceSpec)) jobStep {
 func endRun(outcome api.JobRun_Outcome) jobStep {
 	return func(tx *store.Tx, s *api.Service, _ *api.ServiceSpec) error {
 		next := *s
-		rules.EndRun(&next, outcome, "", time.Now())
+		jobrun.End(&next, outcome, "", time.Now())
 		_, err := store.Services.Update(tx, &next)
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/terminal/display"
+	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -74,7 +75,7 @@ func TestMoreCompletions(t *testing.T) {
 	s := w.service(spec)
 	w.must(func(tx *store.Tx) (err error) {
 		next := *s
-		rules.EndRun(&next, api.JobRun_COMPLETE, "", tx.Now())
+		jobrun.End(&next, api.JobRun_COMPLETE, "", tx.Now())
 		s, err = store.Services.Update(tx, &next)
 		return err
 	})
@@ -111,7 +112,7 @@ func TestJobIsDeployedAgain(t *testing.T) {
 		job(1, 2)(spec)
 		s := w.stored(w.service(spec), func(s *api.Service) {
 			c.spec(&s.Spec)
-			rules.EndRun(s, c.outcome, "", time.Now())
+			jobrun.End(s, c.outcome, "", time.Now())
 		})
 		if s, err := w.updateService(s, c.change); err != nil || runs(s) != c.want {
 			t.Errorf("%s: %q, %v; want %q", name, runs(s), err, c.want)

@@ -56,9 +56,6 @@ func RemoveNode(tx *store.Tx, id string, force bool) (*api.Node, error) {
 	return store.Nodes.Delete(tx, id)
 }
 
-// Dismissed is the status message of a node whose manager was removed from the members.
-const Dismissed = kinds.Dismissed
-
 // FormerManagers returns the nodes of managers that are no longer among the members, and have one of the hostnames or IDs.
 func FormerManagers(tx store.ReadTx, members []holdfast.Peer, names ...string) ([]*api.Node, error) {
 	nodes, err := store.Nodes.FindAll(tx, store.All())

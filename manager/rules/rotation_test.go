@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -15,7 +16,7 @@ import (
 func TestBeginRotation(t *testing.T) {
 	w := newWorld(t)
 	c := w.cluster()
-	root, err := rules.NewAuthority(time.Now())
+	root, err := certificates.NewAuthority(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +89,7 @@ func TestOutdated(t *testing.T) {
 		}
 	}
 	c := &api.Cluster{}
-	if got := rules.Outdated(c, nodes); got != nil {
+	if got := certificates.Outdated(c, nodes); got != nil {
 		t.Errorf("without a rotation: %v", got)
 	}
 	c.RootCA.RootRotation = &api.RootRotation{CACert: next.Certificate}
@@ -98,7 +99,7 @@ func TestOutdated(t *testing.T) {
 	} {
 		c.RootCA.RootRotation.Forced = forced
 		var got []string
-		for _, n := range rules.Outdated(c, nodes) {
+		for _, n := range certificates.Outdated(c, nodes) {
 			got = append(got, n.ID)
 		}
 		if !slices.Equal(got, want) {
@@ -126,7 +127,7 @@ func TestOnFormerCertificate(t *testing.T) {
 		}
 	}
 	c := &api.Cluster{RootCA: api.RootCA{RootRotation: &api.RootRotation{CACert: next.Certificate}}}
-	got := rules.OnFormerCertificate(c, nodes, func(id string) string { return reports[id] })
+	got := certificates.OnFormerCertificate(c, nodes, func(id string) string { return reports[id] })
 	if len(got) != 1 || got[0].ID != "has lost the reply" {
 		t.Errorf("got %v", got)
 	}

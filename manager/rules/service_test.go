@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -245,7 +246,7 @@ func TestWithDefaults(t *testing.T) {
 	w := newWorld(t)
 	s := w.service(serviceSpec("web"))
 	before := s.Copy()
-	d := rules.WithDefaults(s)
+	d := servicespec.WithDefaults(s)
 	if !s.Equal(before) {
 		t.Fatal("the stored service changed")
 	}
@@ -267,7 +268,7 @@ func TestWithDefaults(t *testing.T) {
 	}
 	j := serviceSpec("job")
 	job(1, 1)(j)
-	done := rules.WithDefaults(w.service(j))
+	done := servicespec.WithDefaults(w.service(j))
 	if _, err := w.updateService(done, scaleJob(2)); err != nil {
 		t.Error(err)
 	}

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/model/servicespec"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -18,6 +17,3 @@ func CheckStored(tx store.ReadTx, o state.Object) error {
 	}
 	return nil
 }
-
-// WithDefaults returns a copy of a service, with defaults for the values that its spec does not set.
-func WithDefaults(s *api.Service) *api.Service { return servicespec.WithDefaults(s) }

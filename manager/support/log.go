@@ -69,8 +69,6 @@ func (l *Log) levelName(ctx context.Context) string {
 	return "none"
 }
 
-// ParseLevel returns the level with a name.
-func ParseLevel(name string) (slog.Level, error) { return diagnosis.ParseLevel(name) }
 
 // ring keeps the newest lines.
 type ring struct {

@@ -14,14 +14,11 @@ import (
 	"holdfast/internal/version"
 )
 
-// MaxProfile is the length of the longest CPU profile.
-const MaxProfile = diagnosis.MaxProfile
-
 // GetReport implements holdfast.SupportServer. A report has no objects, no flags, no environment and no contents of memory, so only its
 // log could have a secret. A part that fails does not cost the others.
 func (s *Server) GetReport(ctx context.Context, r *holdfast.GetReportRequest) (*holdfast.GetReportResponse, error) {
-	if r.CPUMilliseconds < 0 || r.CPUMilliseconds > MaxProfile.Milliseconds() {
-		return nil, errkind.Field("cpu_milliseconds", "must be from 0 to %d", MaxProfile.Milliseconds())
+	if r.CPUMilliseconds < 0 || r.CPUMilliseconds > diagnosis.MaxProfile.Milliseconds() {
+		return nil, errkind.Field("cpu_milliseconds", "must be from 0 to %d", diagnosis.MaxProfile.Milliseconds())
 	}
 	cpu, reply := time.Duration(r.CPUMilliseconds)*time.Millisecond, &holdfast.GetReportResponse{}
 	if s.isOther(r.RaftID) {
@@ -45,7 +42,7 @@ func (s *Server) GetReport(ctx context.Context, r *holdfast.GetReportRequest) (*
 	if cpu > 0 {
 		add("cpu.pprof", func(w io.Writer) error { return profileCPU(ctx, w, cpu) })
 	}
-	reply.Files = append(reply.Files, &holdfast.ReportFile{Name: "log.txt", Data: Redact(s.cfg.Log.recent.text())})
+	reply.Files = append(reply.Files, &holdfast.ReportFile{Name: "log.txt", Data: diagnosis.Redact(s.cfg.Log.recent.text())})
 	return reply, nil
 }
 
@@ -62,7 +59,3 @@ func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
 		return ctx.Err()
 	}
 }
-
-// Redact replaces the secrets that can be recognized by their form, in a log or in JSON: join tokens, unlock keys, private keys, and
-// credentials in URLs. Managers log none of them, but people paste them into labels and messages.
-func Redact(text []byte) []byte { return diagnosis.Redact(text) }

@@ -68,7 +68,7 @@ func New(cfg Config) *Server {
 
 // LogLevel implements holdfast.SupportServer.
 func (s *Server) LogLevel(ctx context.Context, r *holdfast.LogLevelRequest) (*holdfast.LogLevelResponse, error) {
-	level, err := ParseLevel(r.Level)
+	level, err := diagnosis.ParseLevel(r.Level)
 	if r.Level != "" && err != nil {
 		return nil, err
 	}

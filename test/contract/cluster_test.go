@@ -129,7 +129,7 @@ func (c *cluster) start() {
 // refound begins a new incarnation, as a restore does.
 func (c *cluster) refound() {
 	c.ok(c.running.Stop())
-	must(manager.ForceNewCluster(c.config.StateDir, "", nil, nil))
+	must(manager.ForceNewCluster(c.config.StateDir, "", nil, manager.Refounding{}, nil))
 	c.start()
 	testcluster.Wait(c.t, "the door to reconnect", func(context.Context) error {
 		_, err := c.list("widget", "")

@@ -21,7 +21,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/manager/backup"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/test/testcluster"
 )
 
@@ -139,7 +139,7 @@ func authorityKey(t *testing.T, c *testcluster.Cluster) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data, err := io.ReadAll(backup.Receive(stream))
+	data, err := io.ReadAll(backupfile.Receive(stream))
 	key := regexp.MustCompile(`BEGIN [A-Z ]*PRIVATE KEY-----\n(.{64})`).FindSubmatch(data)
 	if err != nil || key == nil {
 		t.Fatalf("the backup has no key: %v", err)

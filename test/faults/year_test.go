@@ -14,9 +14,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/internal/version"
-	"holdfast/manager/backup"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
@@ -225,7 +225,7 @@ func (y *year) expire() {
 
 // authority returns the cluster object with the key of its authority, which only a backup shows.
 func (y *year) authority() *api.Cluster {
-	f, err := backup.Open(filepath.Join(y.dir, "prod.backup"), y.key)
+	f, err := backupfile.Open(filepath.Join(y.dir, "prod.backup"), y.key)
 	y.check(err)
 	defer f.Close()
 	s, err := store.New(store.Options{ClusterID: f.Header.ClusterID})

@@ -99,7 +99,7 @@ func localDataMutants() []mutant {
 
 // volumeMutants returns the faults that the simulation with cluster volumes must find.
 func volumeMutants() []mutant {
-	const v = "controllers/internal/volumes/"
+	const v = "controllers/volumes/"
 	return []mutant{
 		{
 			"a restore trusts the stored attachments", "manager/rules/volume.go",

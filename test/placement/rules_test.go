@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -143,7 +143,7 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 		if w.past.upgraded || failed.version != attempt(t) || isRetry {
 			continue
 		}
-		policy := rules.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: t.Spec}}).Spec.Task.Restart
+		policy := servicespec.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: t.Spec}}).Spec.Task.Restart
 		delay, n := time.Duration(policy.Delay.Seconds)*time.Second, len(failed.at)
 		switch {
 		case mayStart(t) && !mayStart(old) && w.now.Sub(failed.at[n-1]) < delay:

@@ -15,7 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/controllers"
+	"holdfast/manager/controllers/volumes"
 	"holdfast/manager/state/store"
 )
 
@@ -63,7 +63,7 @@ func (s *termStore) Root() store.ReadTx {
 // controller returns the volume controller of a term.
 func (s *storage) controller(l *leadership) *job {
 	j := &job{all: true, seen: l.Root().Revision()}
-	j.task = &controllers.Volumes{
+	j.task = &volumes.Controller{
 		Store: &termStore{leadership: l}, Driver: s, Clock: s.clock, Logger: slog.New(slog.DiscardHandler),
 		Confirm: func(context.Context) error {
 			if s.leader != l {

@@ -66,12 +66,6 @@ func (r Release) Ctl(t testing.TB) string {
 	return r.file(t, "ctl")
 }
 
-// Scripts is like Program, for the directory cmd/ctl/testdata/manager of the release.
-func (r Release) Scripts(t testing.TB) string {
-	t.Helper()
-	return r.file(t, "scripts")
-}
-
 func (r Release) file(t testing.TB, name string) string {
 	t.Helper()
 	path, missing := program(t, name+"-"+r.Number), error(nil)

@@ -20,7 +20,7 @@ func New(env *command.Env) *cobra.Command {
 		verbs.NewInspect(env, kinds.Network()),
 		past.NewHistory(env, kinds.Network()),
 		past.NewDiff(env, kinds.Network()),
-		past.NewRestore(env, kinds.Network()),
+		past.NewRestore(env, kinds.Network(), past.AfterRestore{}),
 		newRm(env),
 	)
 }

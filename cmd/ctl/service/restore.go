@@ -15,11 +15,11 @@ func newRestore(env *command.Env) *cobra.Command {
 	var waits bool
 	var cmd *cobra.Command
 	run := func(do command.Func) func(*cobra.Command, []string) error { return wait.Run(env, do) }
-	cmd = past.NewRestoreWith(env, kinds.Service(), run, func(id string) {
+	cmd = past.NewRestore(env, kinds.Service(), past.AfterRestore{Run: run, Restored: func(id string) {
 		if waits || !cmd.Flags().Changed("wait") && env.Streams.InIsTerminal() {
 			wait.For(id)
 		}
-	})
+	}})
 	cmd.Long += "\n\nIf the service exists, its tasks are replaced with those of the earlier version, and the command prints the changes.\n" +
 		"A removed service keeps the outcomes of its versions, and comes back without canaries that were never promoted.\n" +
 		"Both need the change log from the time of its removal. After that, the service gets its last spec."

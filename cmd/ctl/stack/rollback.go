@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
@@ -34,7 +35,7 @@ func newRollback(env *command.Env) *cobra.Command {
 			"With --to, it deploys that release exactly as it was.\n" +
 			"The rollback is one transaction, and creates a new release.\n\n" + rollout.HelpRelease,
 		Example: "  ctl stack rollback shop\n  ctl stack rollback shop --to 3",
-		Args:    o.checkArgs,
+		Args:    usage.ExactArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			return runRollback(ctx, env, c, o, args[0])
 		}),

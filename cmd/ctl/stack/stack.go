@@ -33,8 +33,6 @@ func New(env *command.Env) *cobra.Command {
 		newPromote(env),
 		newRm(env),
 		newConfig(env),
-		newExport(),
-		newImport(),
 	)
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Commands describes a command and its subcommands for Check. Hidden and deprecated ones count, because they still work.
+// Commands describes a command and its subcommands for Check. Hidden ones count, because they still work.
 func Commands(cmd *cobra.Command) []string {
 	path := cmd.CommandPath()
 	lines := []string{path}

@@ -14,40 +14,45 @@ import (
 // expected output must not change a promise.
 func Recording() bool { return os.Getenv("HOLDFAST_RECORD_RELEASE") != "" }
 
-// Check fails the test for each line of the named baseline that present lacks. While a release is recorded, it also adds the
-// new lines to the baseline. It never removes one.
+// Check fails the test for each line of the named baseline that present lacks, unless the changelog names that break. While a release is
+// recorded, and if the check passes, it replaces the baseline with the present lines.
 func Check(t testing.TB, name string, present []string) {
 	t.Helper()
 	file := filepath.Join(testdata(t), "interfaces", name+".txt")
-	if Recording() {
-		if err := extend(file, present); err != nil {
-			t.Fatal(err)
-		}
-	}
-	gone, err := missing(file, present)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(gone) > 0 {
-		t.Errorf("released, but now gone or changed (see docs/contribute/compatibility.md):\n%s", strings.Join(gone, "\n"))
+	if err := check(file, filepath.Join(moduleRoot(t), "CHANGELOG.md"), present, Recording()); err != nil {
+		t.Error(err)
 	}
 }
 
-// missing returns the lines of a baseline that present lacks.
-func missing(file string, present []string) ([]string, error) {
+func check(file, changelog string, present []string, record bool) error {
 	released, err := readLines(file)
-	return slices.DeleteFunc(released, func(line string) bool { return slices.Contains(present, line) }), err
-}
-
-// extend adds lines to a baseline, which need not exist yet.
-func extend(file string, lines []string) error {
-	all, err := readLines(file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if isFirstRecording := record && errors.Is(err, fs.ErrNotExist); err != nil && !isFirstRecording {
 		return err
 	}
-	all = append(all, lines...)
-	slices.Sort(all)
-	return os.WriteFile(file, []byte(strings.Join(slices.Compact(all), "\n")+"\n"), 0o644)
+
+	var breaks []Break
+	for _, line := range released {
+		if !slices.Contains(present, line) {
+			breaks = append(breaks, breakOf(strings.TrimSuffix(filepath.Base(file), ".txt"), line))
+		}
+	}
+	unnamed, err := Unnamed(changelog, breaks)
+	if err != nil {
+		return err
+	}
+	if len(unnamed) > 0 {
+		lines := []string{"released, but now gone or changed (see docs/contribute/compatibility.md):"}
+		for _, b := range unnamed {
+			lines = append(lines, b.String())
+		}
+		return errors.New(strings.Join(lines, "\n"))
+	}
+
+	if !record {
+		return nil
+	}
+	lines := slices.Compact(slices.Sorted(slices.Values(present)))
+	return os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
 
 // readLines refuses an empty file, against which every check would pass.
@@ -66,13 +71,19 @@ func readLines(file string) ([]string, error) {
 // testdata returns this package's testdata directory, for a test in any package of the module.
 func testdata(t testing.TB) string {
 	t.Helper()
+	return filepath.Join(moduleRoot(t), "internal", "testsupport", "compat", "testdata")
+}
+
+// moduleRoot returns the directory of the module in which the test runs.
+func moduleRoot(t testing.TB) string {
+	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return filepath.Join(dir, "internal", "testsupport", "compat", "testdata")
+			return dir
 		}
 	}
 	t.Fatal("no go.mod above the test")

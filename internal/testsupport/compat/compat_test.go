@@ -2,25 +2,9 @@ package compat
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"slices"
 	"testing"
 )
-
-func TestRecordingNeverDropsALine(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "baseline.txt")
-	if _, err := missing(file, nil); err == nil {
-		t.Error("a missing baseline is accepted")
-	}
-	for _, release := range [][]string{{"old", "kept"}, {"kept", "new"}} {
-		if err := extend(file, release); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if gone, err := missing(file, []string{"kept", "added"}); err != nil || !slices.Equal(gone, []string{"new", "old"}) {
-		t.Errorf("missing lines: %q, %v", gone, err)
-	}
-}
 
 func TestDifferences(t *testing.T) {
 	want := asJSON(t, json.RawMessage(`{"a": [{"id": 9007199254740993}]}`))

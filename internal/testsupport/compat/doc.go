@@ -1,6 +1,7 @@
-// Package compat lets tests check that what was released keeps working.
+// Package compat lets tests check that the interfaces of the last release keep working, and that the data of every release opens.
 //
-// A test describes an interface with one line for each promise, and Check fails if a released line is missing:
+// A test describes an interface with one line for each promise, and Check fails if a released line is missing, unless the
+// changelog names that break:
 //
 //	compat.Check(t, "ctl", compat.Commands(root))
 //
@@ -8,7 +9,7 @@
 //
 // # Baselines
 //
-// The baselines are in testdata/interfaces. Each lists what must not change, and is checked by the package in parentheses.
+// The baselines are in testdata/interfaces. Each lists an interface of the last release, and is checked by the package in parentheses.
 //
 //   - ctl.txt, managerd.txt (cmd/ctl, cmd/managerd): Commands and their aliases, and the name, shorthand, type and default of each flag.
 //   - ctl-output.txt (cmd/ctl): The top-level fields that common commands print with -o json or --format json.
@@ -18,10 +19,8 @@
 //   - docker-routes.txt (manager/dockerapi): The routes and versions of Docker's API.
 //   - http-routes.txt (manager/internal/httpapi): The routes of the HTTP API, and the parameters in their queries.
 //   - metrics.txt (manager/metrics): The name, type and label names of each metric, and the paths /metrics, /livez and /readyz.
-//   - go.txtar, go-contrib.txtar (tools/apicheck): Exported Go names, compared by the rules of golang.org/x/exp/apidiff.
 //
-// If a Go type moves to an internal package and leaves an alias, its fields and methods are compared only until the next release is
-// recorded.
+// Go names have no baseline. scripts/check-api compares them with the commit of the last release.
 //
 // # Fixtures
 //
@@ -72,15 +71,13 @@
 // The checks do not cover:
 //
 //   - Behavior, such as positional arguments, exit codes, environment variables, and defaults that are computed after the flags are parsed.
-//     Package test/released checks the behavior of ctl, as far as the scripts of a release show it.
+//     The tests of the manual run its examples.
 //   - The tables and messages that commands print, the logs, and the audit log.
 //   - The bodies and query parameters of Docker's API. Other tests compare them with recordings of a stock Docker swarm.
 //   - The label values and histogram buckets of metrics, and most go_ and process_ metrics.
-//   - The Go packages in test/, and the XXX_ names of generated messages.
-//   - The fields and methods of internal types, even if an exported name refers to such a type.
+//   - The Go packages that no guide or example imports, except those of contrib.
+//   - The fields and methods of the types of those packages, even if an exported name refers to such a type.
 //   - The state directories of clusters with several managers.
 //   - Backups that are encrypted with a passphrase.
 //   - The data that the drivers in contrib store.
-//
-// No program can import an internal package, so one may move even if a released name uses its types. Change its path in go.txtar then.
 package compat

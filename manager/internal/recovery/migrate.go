@@ -75,7 +75,7 @@ func Migrate(oldDir, newDir string, o MigrateOptions) (done Migrated, err error)
 		}
 		ident := newIdentity(done.Created)
 		member := holdfast.Peer{RaftID: ident.RaftID, NodeID: ident.NodeID, Addr: done.Addr, Hostname: self.Hostname}
-		if err := raft.Refound(dir.Raft(), ident, s.Refound(member)); err != nil {
+		if err := raft.Refound(dir.Raft(), ident, s.RefoundCounted(member)); err != nil {
 			return err
 		}
 		_, _, err := Replay(dir.Raft()) // read it back before anybody relies on it

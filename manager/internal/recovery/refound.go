@@ -212,5 +212,5 @@ func (r *refounding) image(member holdfast.Peer) (state.Image, error) {
 			changed = append(changed, n)
 		}
 	}
-	return r.store.RefoundWith(r.incarnation, member, changed...)
+	return r.store.Refound(r.incarnation, member, changed...)
 }

@@ -79,7 +79,7 @@ func TestNewIncarnationWaitsForItsEngines(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := storetest.NewLeader(t, "old", store.Options{})
-			old.Restore(storetest.Save(t, s.Refound(holdfast.Peer{RaftID: 8, NodeID: "m", Addr: "old:1"})))
+			old.Restore(storetest.Save(t, s.RefoundCounted(holdfast.Peer{RaftID: 8, NodeID: "m", Addr: "old:1"})))
 			r, err := plan(old.Store, store.ClusterOf(old.Store.Root()), Options{}, 8)
 			if err != nil {
 				t.Fatal(err)

@@ -12,15 +12,15 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/id"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/backup"
 	"holdfast/manager/internal/member/listen"
 	"holdfast/manager/internal/member/statedir"
 	"holdfast/manager/state/store"
 )
 
 // Restore creates a new incarnation of a cluster from a backup. If addr is empty, it chooses the manager's address.
-func Restore(stateDir, addr, hostname, file string, with []age.Identity, o Options, agree Agree) (kept Kept, err error) {
+func (o Options) Restore(stateDir, addr, hostname, file string, with []age.Identity, agree Agree) (kept Kept, err error) {
 	if o.Force && o.Trial {
 		return kept, errkind.Field("--trial", "cannot be used with --force, because a trial restore stops no other managers")
 	}
@@ -102,7 +102,7 @@ func restorable(s *store.MemoryStore, file string) (*api.Cluster, error) {
 
 // ReadBackup loads a whole backup, and checks it. It also returns when the backup was made.
 func ReadBackup(file string, with []age.Identity) (_ *store.MemoryStore, at time.Time, err error) {
-	f, err := backup.Open(file, with...)
+	f, err := backupfile.Open(file, with...)
 	if err != nil {
 		return nil, at, err
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/rpc/wire"
@@ -116,22 +115,10 @@ func NextIncarnation(now time.Time, newest uint64) uint64 {
 	return newest + 1<<incarnationBits + micros%spread
 }
 
-// Refound returns the present state as the beginning of a new incarnation of the cluster, which has one member. Its revisions begin at
-// the next multiple of 2^32, so it must be the only one that is ever made from this state. The change log and the requests are gone,
-// since they refer to earlier revisions; the versions of specs stay. The other members can never come back.
-func (s *MemoryStore) Refound(member holdfast.Peer) state.Image {
-	now := s.root.Load()
-	revision := (now.Revision>>incarnationBits + 1) << incarnationBits
-	return &image{root: now.refounded(member, now.incarnation+1, revision), clusterID: s.opts.ClusterID}
-}
-
-// RefoundAs is like Refound, for an incarnation from NextIncarnation that begins with a changed cluster object. That keeps its version.
-func (s *MemoryStore) RefoundAs(incarnation uint64, member holdfast.Peer, c *api.Cluster) (state.Image, error) {
-	return s.RefoundWith(incarnation, member, c)
-}
-
-// RefoundWith is like RefoundAs, for any changed objects.
-func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, objects ...state.Object) (_ state.Image, err error) {
+// Refound returns the present state as the beginning of a new incarnation of the cluster, which has one member. The incarnation comes
+// from NextIncarnation, and is also the first revision. The given objects replace the stored ones, and keep their versions. The change log
+// and the requests are gone, since they refer to earlier revisions; the versions of specs stay. The other members can never come back.
+func (s *MemoryStore) Refound(incarnation uint64, member holdfast.Peer, objects ...state.Object) (_ state.Image, err error) {
 	next := s.root.Load().refounded(member, incarnation, incarnation)
 	b := next.newBatch(len(objects))
 	for _, o := range objects {
@@ -148,6 +135,14 @@ func (s *MemoryStore) RefoundWith(incarnation uint64, member holdfast.Peer, obje
 	next.keys = b.Keys()
 	next.db, err = b.Commit()
 	return &image{root: next, clusterID: s.opts.ClusterID}, err
+}
+
+// RefoundCounted is like Refound, for a migration, which counts incarnations. The revisions begin at the next multiple of 2^32, so it must
+// be the only incarnation that is ever made from this state.
+func (s *MemoryStore) RefoundCounted(member holdfast.Peer) state.Image {
+	now := s.root.Load()
+	revision := (now.Revision>>incarnationBits + 1) << incarnationBits
+	return &image{root: now.refounded(member, now.incarnation+1, revision), clusterID: s.opts.ClusterID}
 }
 
 func (r *root) refounded(member holdfast.Peer, incarnation, revision uint64) *root {
@@ -190,8 +185,3 @@ func (t *AnyTable) HasEnded(tx *Tx, id string) bool {
 	r := Resources.Get(tx, id)
 	return kinds.EndsWithRestore(r) && tx.Inherited(r.Meta.CreatedVersion.Index)
 }
-
-// SameIncarnation reports whether two revisions are of one incarnation, if incarnations are counted.
-//
-// Deprecated: Revisions alone no longer tell. Use Tx.Inherited.
-func SameIncarnation(a, b uint64) bool { return a>>incarnationBits == b>>incarnationBits }

@@ -9,7 +9,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/schema"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
@@ -243,11 +242,3 @@ func (s *MemoryStore) Status() Status {
 	st.Pending, st.PendingBytes, st.RefusedOwn = s.queue.Status()
 	return st
 }
-
-// Earlier releases have exported these names. The store itself knows nothing of a hand-back: managers pass that rule in Options.Admit.
-
-// HandedBack reports whether a cluster's state is Docker's now. c may be nil.
-func HandedBack(c *api.Cluster) bool { return clusterstate.IsHandedBack(c) }
-
-// ErrHandedBack returns the error with which a manager refuses a write after that.
-func ErrHandedBack() error { return clusterstate.ErrHandedBack() }

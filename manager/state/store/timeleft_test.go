@@ -40,7 +40,7 @@ func TestTimeLeftIsReplicated(t *testing.T) {
 		begin(t.Context(), s, recording).committed(t, "the record", 2)
 		restored, refounded := storetest.NewScript(t, "r", store.Options{}), storetest.NewScript(t, "n", store.Options{})
 		restored.Restore(storetest.Save(t, s.Store.Image()))
-		refounded.Restore(storetest.Save(t, s.Store.Refound(holdfast.Peer{RaftID: 9})))
+		refounded.Restore(storetest.Save(t, s.Store.RefoundCounted(holdfast.Peer{RaftID: 9})))
 		if !hasRecord(s) || !hasRecord(follower(t, s, store.Options{})) || !hasRecord(restored) || hasRecord(refounded) {
 			t.Error("the record must be in the log and in a snapshot, but not in a new incarnation")
 		}

@@ -41,7 +41,7 @@ func New(env *command.Env) *cobra.Command {
 		verbs.NewInspect(env, k),
 		past.NewHistory(env, k),
 		past.NewDiff(env, k),
-		past.NewRestore(env, k),
+		past.NewRestore(env, k, past.AfterRestore{}),
 		newRm(env),
 	)
 	cmd.Long = help

@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/rules"
 )
 
 // serviceSpec is the spec of a service with its defaults filled in. It is empty if the service was removed.
@@ -21,7 +20,7 @@ func newServiceSpec(s *api.Service, legacyDefaults bool) *serviceSpec {
 	if s == nil {
 		return spec
 	}
-	spec.ServiceSpec = rules.WithDefaults(s).Spec
+	spec.ServiceSpec = servicespec.WithDefaults(s).Spec
 	if legacyDefaults {
 		spec.ServiceSpec = servicespec.WithLegacyDefaults(spec.ServiceSpec)
 	}

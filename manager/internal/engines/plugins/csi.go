@@ -25,7 +25,7 @@ import (
 // maxAnswer is the largest answer of a CSI controller. Its contexts are stored with the volume, and CSI limits each to 4 KiB.
 const maxAnswer = 64 << 10
 
-// CSI calls the controllers of CSI drivers. It is the Driver of controllers.Volumes.
+// CSI calls the controllers of CSI drivers. It is the Driver of volumes.Controller.
 type CSI struct{ Dial DialFunc }
 
 // Create creates a volume. A driver that creates no volumes knows its volumes by their names.

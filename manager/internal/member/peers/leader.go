@@ -2,7 +2,6 @@ package peers
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -123,13 +122,18 @@ func (m *Member) traceForwarded() func(ctx context.Context, method, id string, r
 	}
 }
 
-// WaitReady waits until this manager is a voter, there is a leader, and all that was committed by then is applied here. Only becoming a
-// voter has a limit, unless that is 0: without a quorum, a manager waits for the others.
-func (m *Member) WaitReady(ctx context.Context, limit time.Duration) error {
+// WaitReady waits until this manager is a voter, there is a leader, and all that was committed by then is applied here. It has no time
+// limit: without a quorum, a manager waits for the others.
+func (m *Member) WaitReady(ctx context.Context) error {
 	const pause = 200 * time.Millisecond
-	if err := m.waitForVote(ctx, limit); err != nil {
+	isVoter := func() bool {
+		self, member := m.Store.Applied().Peer(m.RaftID)
+		return member && !self.Learner
+	}
+	if err := m.Node.WaitFor(ctx, isVoter); err != nil {
 		return err
 	}
+
 	_, err := backoff.Retry(ctx, func() (any, error) {
 		err := m.Node.ReadIndex(ctx)
 		if !errkind.Is(err, errkind.NoLeader) {
@@ -137,22 +141,5 @@ func (m *Member) WaitReady(ctx context.Context, limit time.Duration) error {
 		}
 		return nil, err
 	}, backoff.WithBackOff(backoff.NewConstantBackOff(pause)), backoff.WithMaxElapsedTime(0))
-	return err
-}
-
-func (m *Member) waitForVote(ctx context.Context, limit time.Duration) error {
-	if limit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, limit)
-		defer cancel()
-	}
-	err := m.Node.WaitFor(ctx, func() bool {
-		self, member := m.Store.Applied().Peer(m.RaftID)
-		return member && !self.Learner
-	})
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return errkind.New(errkind.DeadlineReached, "not ready after %v: this manager has not caught up", limit).
-			WithHint("start it without --ready-timeout")
-	}
 	return err
 }

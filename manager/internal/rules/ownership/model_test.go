@@ -174,7 +174,7 @@ func (m *model) startMember(snapshot *storetest.Snapshot) {
 func (m *model) backUpOrRestore() {
 	if m.backup == nil || m.chance(50) {
 		m.note("backup")
-		m.backup, m.backupWorld = storetest.Save(m.t, m.Store.Refound(holdfast.Peer{RaftID: uint64(m.serial)})), m.world.clone()
+		m.backup, m.backupWorld = storetest.Save(m.t, m.Store.RefoundCounted(holdfast.Peer{RaftID: uint64(m.serial)})), m.world.clone()
 		return
 	}
 

@@ -154,17 +154,6 @@ func (p Planned) Begin() error {
 	return p.offline.mark(true)
 }
 
-// Prepare is Plan and Begin, without a question in between.
-//
-// Deprecated: Use Plan, and call Begin once the user has agreed.
-func (o Offline) Prepare(ctx context.Context) (Copy, error) {
-	p, err := o.Plan(ctx)
-	if err == nil {
-		err = p.Begin()
-	}
-	return p.Copy, err
-}
-
 // Abort undoes a hand-back that was not finished, so that the stopped manager starts again. Each engine must show that it has not taken
 // the state, unless Force is set.
 func (o Offline) Abort(ctx context.Context) error {

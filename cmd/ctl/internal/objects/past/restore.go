@@ -18,15 +18,18 @@ import (
 	"holdfast/internal/orchestration/localdata"
 )
 
-// NewRestore returns the command that brings an object back as it was in an earlier version.
-func NewRestore(env *command.Env, k *kinds.Kind) *cobra.Command {
-	return NewRestoreWith(env, k, env.Run, func(string) {})
+// AfterRestore lets the command "restore" continue after the write. The zero value ends the command there.
+type AfterRestore struct {
+	Run      func(command.Func) func(*cobra.Command, []string) error // makes the command's RunE; default: Env.Run
+	Restored func(id string)                                         // gets the ID of the restored object; may be nil
 }
 
-// NewRestoreWith is NewRestore for a command that goes on afterwards. run makes its RunE, and restored gets the object's ID.
-func NewRestoreWith(
-	env *command.Env, k *kinds.Kind, run func(command.Func) func(*cobra.Command, []string) error, restored func(id string),
-) *cobra.Command {
+// NewRestore returns the command that brings an object back as it was in an earlier version.
+func NewRestore(env *command.Env, k *kinds.Kind, after AfterRestore) *cobra.Command {
+	if after.Run == nil {
+		after.Run = env.Run
+	}
+
 	r, confirm := &holdfast.Restore{Kind: k.Number}, &command.Confirm{}
 	cmd := &cobra.Command{
 		Use:   "restore [flags] NAME|ID",
@@ -36,12 +39,14 @@ func NewRestoreWith(
 			"To list the versions, run \"ctl " + k.Noun + " history\".",
 		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, usage.ExampleOf(k)),
 		Args:    usage.ExactArgs(1),
-		RunE: run(func(ctx context.Context, c *client.Client, args []string) error {
+		RunE: after.Run(func(ctx context.Context, c *client.Client, args []string) error {
 			err := RunRestore(ctx, env, c, k, r, confirm, args[0])
 			if err != nil {
 				return explainReplacement(ctx, c, k, r, args[0], err)
 			}
-			restored(r.ID)
+			if after.Restored != nil {
+				after.Restored(r.ID)
+			}
 			return nil
 		}),
 	}

@@ -28,7 +28,7 @@ func All(env *command.Env, k *kinds.Kind) []*cobra.Command {
 		verbs = append(verbs, NewRm(env, k))
 	}
 	if !k.ReadOnly && !k.Passing {
-		verbs = append(verbs, past.NewRestore(env, k))
+		verbs = append(verbs, past.NewRestore(env, k, past.AfterRestore{}))
 	}
 	return verbs
 }
