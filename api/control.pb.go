@@ -344,7 +344,7 @@ type UpdateNodeRequest struct {
 	NodeID      string    `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	NodeVersion *Version  `protobuf:"bytes,2,opt,name=node_version,json=nodeVersion,proto3" json:"node_version,omitempty"`
 	Spec        *NodeSpec `protobuf:"bytes,3,opt,name=spec,proto3" json:"spec,omitempty"`
-	// From cluster format 4 on: the new address of a manager engine, as HOST or HOST:PORT. If it is empty, the address stays the same.
+	// The new address of a manager engine, as HOST or HOST:PORT. If it is empty, the address stays the same.
 	ManagerEngineAddr string `protobuf:"bytes,1000,opt,name=manager_engine_addr,json=managerEngineAddr,proto3" json:"manager_engine_addr,omitempty"`
 	XXX_unrecognized  []byte `json:"-"`
 }
@@ -1099,7 +1099,7 @@ type UpdateServiceRequest struct {
 	// A spec that equals the present one also becomes the previous spec, as in Docker's swarm, unless an update is under way. So a rollback after this
 	// request never takes an earlier one back.
 	EvenIfEqual bool `protobuf:"varint,1000,opt,name=even_if_equal,json=evenIfEqual,proto3" json:"even_if_equal,omitempty"`
-	// From cluster format 4 on: clear the service's legacy_defaults. Without a spec, the request changes nothing else.
+	// It has no effect, because all services have the same defaults.
 	ClearLegacyDefaults bool   `protobuf:"varint,1001,opt,name=clear_legacy_defaults,json=clearLegacyDefaults,proto3" json:"clear_legacy_defaults,omitempty"`
 	XXX_unrecognized    []byte `json:"-"`
 }
@@ -4611,7 +4611,7 @@ type UpdateVolumeRequest struct {
 	VolumeID      string      `protobuf:"bytes,1,opt,name=volume_id,json=volumeId,proto3" json:"volume_id,omitempty"`
 	VolumeVersion *Version    `protobuf:"bytes,2,opt,name=volume_version,json=volumeVersion,proto3" json:"volume_version,omitempty"`
 	Spec          *VolumeSpec `protobuf:"bytes,3,opt,name=spec,proto3" json:"spec,omitempty"`
-	// From cluster format 5 on: the ID of a node from which the driver is failing to detach the volume. The managers stop waiting for that.
+	// The ID of a node from which the driver is failing to detach the volume. The managers stop waiting for that.
 	AssumeDetachedFrom string `protobuf:"bytes,1000,opt,name=assume_detached_from,json=assumeDetachedFrom,proto3" json:"assume_detached_from,omitempty"`
 	XXX_unrecognized   []byte `json:"-"`
 }

@@ -390,9 +390,9 @@ type Node struct {
 	VXLANUDPPort  uint32               `protobuf:"varint,11,opt,name=VXLANUDPPort,proto3" json:"VXLANUDPPort,omitempty"`
 	// Holdfast's own field: the value of --replace with which a manager has joined.
 	Replaced string `protobuf:"bytes,1000,opt,name=replaced,proto3" json:"replaced,omitempty"`
-	// Holdfast's own field, from cluster format 2 on. Set if the node is a Docker Engine that is a manager, or was one.
+	// Holdfast's own field. Set if the node is a Docker Engine that is a manager, or was one.
 	ManagerEngine *ManagerEngine `protobuf:"bytes,1001,opt,name=manager_engine,json=managerEngine,proto3" json:"manager_engine,omitempty"`
-	// Holdfast's own field, from cluster format 3 on. The value of node.role for an engine while it is a worker: "manager" if it has joined
+	// Holdfast's own field. The value of node.role for an engine while it is a worker: "manager" if it has joined
 	// on the machine of a manager, and "worker" otherwise. It is empty until the engine's first session.
 	ConstraintRole   string `protobuf:"bytes,1002,opt,name=constraint_role,json=constraintRole,proto3" json:"constraint_role,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -603,16 +603,15 @@ type Service struct {
 	NextRun *types.Timestamp `protobuf:"bytes,1001,opt,name=next_run,json=nextRun,proto3" json:"next_run,omitempty"`
 	// The tasks are being evened out between the nodes.
 	Rebalancing bool `protobuf:"varint,1002,opt,name=rebalancing,proto3" json:"rebalancing,omitempty"`
-	// From cluster format 2 on: where slots had their local volumes when the service was scaled down, by the number of the slot.
+	// Where slots had their local volumes when the service was scaled down, by the number of the slot.
 	Homes []*SlotHome `protobuf:"bytes,1003,rep,name=homes,proto3" json:"homes,omitempty"`
-	// From cluster format 3 on: what the tasks ran before the update that has not completed yet.
+	// What the tasks ran before the update that has not completed yet.
 	RolledOut *RolledOut `protobuf:"bytes,1004,opt,name=rolled_out,json=rolledOut,proto3" json:"rolled_out,omitempty"`
-	// From cluster format 3 on: what is known about the last versions of the spec, the oldest first. Values from clients are not stored.
+	// What is known about the last versions of the spec, the oldest first. Values from clients are not stored.
 	VersionRecords []*VersionRecord `protobuf:"bytes,1005,rep,name=version_records,json=versionRecords,proto3" json:"version_records,omitempty"`
-	// From cluster format 4 on: the service existed when the cluster left format 1 or 2, and keeps the defaults of release 0.3.0 for the
-	// settings that its spec leaves out. Values from clients are not stored. UpdateServiceRequest.clear_legacy_defaults clears it.
+	// Only old data has this field, and nothing reads it.
 	LegacyDefaults bool `protobuf:"varint,1006,opt,name=legacy_defaults,json=legacyDefaults,proto3" json:"legacy_defaults,omitempty"`
-	// The remaining fields exist from cluster format 4 on, and values from clients are not stored.
+	// In the remaining fields, values from clients are not stored.
 	// There is no previous spec because a user has aborted its canaries, and not because of an automatic rollback.
 	PreviousSpecAborted bool `protobuf:"varint,1007,opt,name=previous_spec_aborted,json=previousSpecAborted,proto3" json:"previous_spec_aborted,omitempty"`
 	// The revision at which a spec was last replaced that had not been promoted. A rotation does not count.
@@ -625,9 +624,9 @@ type Service struct {
 	SuspendedByDeployment bool `protobuf:"varint,1011,opt,name=suspended_by_deployment,json=suspendedByDeployment,proto3" json:"suspended_by_deployment,omitempty"`
 	// The data that slots have left on other nodes, ordered by the slot, and then from the oldest to the newest.
 	LeftData []*LeftData `protobuf:"bytes,1012,rep,name=left_data,json=leftData,proto3" json:"left_data,omitempty"`
-	// A user has given the service the current defaults, so Cluster.first_home_wins_until does not apply to it.
+	// Only old data has this field, and nothing reads it.
 	CurrentDefaults bool `protobuf:"varint,1013,opt,name=current_defaults,json=currentDefaults,proto3" json:"current_defaults,omitempty"`
-	// From cluster format 6 on: whether the present tasks have worked. Jobs have none, and neither has a service whose spec was last changed
+	// Whether the present tasks have worked. Jobs have none, and neither has a service whose spec was last changed
 	// in an earlier format or without controllers.
 	Verdict          *Verdict `protobuf:"bytes,1014,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	XXX_unrecognized []byte   `json:"-"`
@@ -940,7 +939,7 @@ type LeftData struct {
 	NodeID   string            `protobuf:"bytes,1001,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	Hostname string            `protobuf:"bytes,1002,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	Decision LeftData_Decision `protobuf:"varint,1003,opt,name=decision,proto3,enum=docker.swarmkit.v1.LeftData_Decision" json:"decision,omitempty"`
-	// From cluster format 5 on: the slot runs on another node with this hostname. That may be the same machine, or one with an empty disk.
+	// The slot runs on another node with this hostname. That may be the same machine, or one with an empty disk.
 	OnNamesake       bool   `protobuf:"varint,1004,opt,name=on_namesake,json=onNamesake,proto3" json:"on_namesake,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -1014,9 +1013,9 @@ type ServiceHomes struct {
 	Service  string      `protobuf:"bytes,1000,opt,name=service,proto3" json:"service,omitempty"`
 	Homes    []*SlotHome `protobuf:"bytes,1001,rep,name=homes,proto3" json:"homes,omitempty"`
 	LeftData []*LeftData `protobuf:"bytes,1002,rep,name=left_data,json=leftData,proto3" json:"left_data,omitempty"`
-	// The local volumes that a service with another name can take over. Cluster format 4.
+	// The local volumes that a service with another name can take over.
 	Volumes []string `protobuf:"bytes,1003,rep,name=volumes,proto3" json:"volumes,omitempty"`
-	// The revisions that created and removed the service. Cluster format 4.
+	// The revisions that created and removed the service.
 	Created          uint64 `protobuf:"varint,1004,opt,name=created,proto3" json:"created,omitempty"`
 	Removed          uint64 `protobuf:"varint,1005,opt,name=removed,proto3" json:"removed,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -1155,11 +1154,11 @@ type VersionRecord struct {
 	Rollback bool `protobuf:"varint,1003,opt,name=rollback,proto3" json:"rollback,omitempty"`
 	// The revision that made the earlier version, or 0 if that is not known.
 	RollbackTo uint64 `protobuf:"varint,1004,opt,name=rollback_to,json=rollbackTo,proto3" json:"rollback_to,omitempty"`
-	// From cluster format 4 on: the version had canaries, and was replaced before anybody had promoted it.
+	// The version had canaries, and was replaced before anybody had promoted it.
 	NeverPromoted bool `protobuf:"varint,1005,opt,name=never_promoted,json=neverPromoted,proto3" json:"never_promoted,omitempty"`
-	// From cluster format 4 on: a rollback has replaced it then.
+	// A rollback has replaced it then.
 	Aborted bool `protobuf:"varint,1006,opt,name=aborted,proto3" json:"aborted,omitempty"`
-	// From cluster format 6 on: it had been stable for a minute without a crash. No automatic rollback skips it, whatever its outcome is.
+	// It had been stable for a minute without a crash. No automatic rollback skips it, whatever its outcome is.
 	Served           bool   `protobuf:"varint,1007,opt,name=served,proto3" json:"served,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -1313,9 +1312,9 @@ func (m *RolledOut) GetEndpoint() *EndpointSpec {
 type SlotHome struct {
 	Slot   uint64 `protobuf:"varint,1000,opt,name=slot,proto3" json:"slot,omitempty"`
 	NodeID string `protobuf:"bytes,1001,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
-	// From cluster format 3 on: the hostname of that node.
+	// The hostname of that node.
 	Hostname string `protobuf:"bytes,1002,opt,name=hostname,proto3" json:"hostname,omitempty"`
-	// From cluster format 5 on, in Service.homes: scaling down has removed the slot, and has kept one with a higher number.
+	// In Service.homes: scaling down has removed the slot, and has kept one with a higher number.
 	PassedOver       bool   `protobuf:"varint,1003,opt,name=passed_over,json=passedOver,proto3" json:"passed_over,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -1509,12 +1508,12 @@ type Task struct {
 	EndedAt   *types.Timestamp `protobuf:"bytes,1001,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// The task runs on until another one runs in its place, on another node. If that one fails, this stays set, so that it is not tried again.
 	Moves bool `protobuf:"varint,1002,opt,name=moves,proto3" json:"moves,omitempty"`
-	// From cluster format 2 on: when the task got its node, and what the reconciler knows of its slot. Engines get neither.
+	// When the task got its node, and what the reconciler knows of its slot. Engines get neither.
 	AssignedAt *types.Timestamp `protobuf:"bytes,1003,opt,name=assigned_at,json=assignedAt,proto3" json:"assigned_at,omitempty"`
 	SlotState  *SlotState       `protobuf:"bytes,1004,opt,name=slot_state,json=slotState,proto3" json:"slot_state,omitempty"`
-	// From cluster format 3 on: why the task may not use its cluster volumes yet. Its engine does not get it until it may.
+	// Why the task may not use its cluster volumes yet. Its engine does not get it until it may.
 	VolumeWait VolumeWait `protobuf:"varint,1005,opt,name=volume_wait,json=volumeWait,proto3,enum=docker.swarmkit.v1.VolumeWait" json:"volume_wait,omitempty"`
-	// From cluster format 5 on: the task was starting for so long that its health check may have failed.
+	// The task was starting for so long that its health check may have failed.
 	StartedLate      bool   `protobuf:"varint,1006,opt,name=started_late,json=startedLate,proto3" json:"started_late,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -1742,7 +1741,7 @@ type SlotState struct {
 	Placement *Placement `protobuf:"bytes,1010,opt,name=placement,proto3" json:"placement,omitempty"`
 	// How the slot has done in a rolling update.
 	Verdict *UpdateVerdict `protobuf:"bytes,1011,opt,name=verdict,proto3" json:"verdict,omitempty"`
-	// The following fields exist from cluster format 3 on. The hostname of the home, for a machine that joins again as a new node.
+	// The hostname of the home, for a machine that joins again as a new node.
 	HomeHostname string `protobuf:"bytes,1012,opt,name=home_hostname,json=homeHostname,proto3" json:"home_hostname,omitempty"`
 	// The hostname of the node that had the slot's data when this task started on another node.
 	LeftVolumeOn string `protobuf:"bytes,1013,opt,name=left_volume_on,json=leftVolumeOn,proto3" json:"left_volume_on,omitempty"`
@@ -1750,16 +1749,16 @@ type SlotState struct {
 	DataUntried bool `protobuf:"varint,1014,opt,name=data_untried,json=dataUntried,proto3" json:"data_untried,omitempty"`
 	// The slot keeps failing at home, so this task tries another node.
 	LeavesHome bool `protobuf:"varint,1015,opt,name=leaves_home,json=leavesHome,proto3" json:"leaves_home,omitempty"`
-	// From cluster format 4 on: the home that the slot has given up in order to be spread, until a task has run.
+	// The home that the slot has given up in order to be spread, until a task has run.
 	FormerHome *SlotHome `protobuf:"bytes,1016,opt,name=former_home,json=formerHome,proto3" json:"former_home,omitempty"`
-	// From cluster format 5 on: the task replaces one that had stayed up, so it has failed if it exits with code 0 within this time.
+	// The task replaces one that had stayed up, so it has failed if it exits with code 0 within this time.
 	MustStayUp *types.Duration `protobuf:"bytes,1017,opt,name=must_stay_up,json=mustStayUp,proto3" json:"must_stay_up,omitempty"`
-	// From cluster format 5 on: the ID of the task that this one replaces in a stop-first update. That task keeps running until this one
+	// The ID of the task that this one replaces in a stop-first update. That task keeps running until this one
 	// is prepared, and this one may count on its resources and ports. The field is cleared when this task is told to start.
 	Replaces string `protobuf:"bytes,1018,opt,name=replaces,proto3" json:"replaces,omitempty"`
-	// From cluster format 6 on: an update has stopped the task that served in this slot, and no earlier successor has stayed up.
+	// An update has stopped the task that served in this slot, and no earlier successor has stayed up.
 	Interrupted bool `protobuf:"varint,1019,opt,name=interrupted,proto3" json:"interrupted,omitempty"`
-	// From cluster format 7 on, with interrupted: how many slots served when that update began. A new spec resets the update's own record.
+	// With interrupted: how many slots served when that update began. A new spec resets the update's own record.
 	ServedBefore     uint64 `protobuf:"varint,1020,opt,name=served_before,json=servedBefore,proto3" json:"served_before,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -2186,19 +2185,16 @@ type Cluster struct {
 	ClientCertificates []*ClientCertificate `protobuf:"bytes,1003,rep,name=client_certificates,json=clientCertificates,proto3" json:"client_certificates,omitempty"`
 	// How the present incarnation began, a field of Holdfast's own. Not set for the first one.
 	Refounding *Refounding `protobuf:"bytes,1004,opt,name=refounding,proto3" json:"refounding,omitempty"`
-	// Set until a person has got the present unlock key, a field of Holdfast's own from cluster format 2 on.
+	// Set until a person has got the present unlock key, a field of Holdfast's own.
 	UnshownUnlockKey *UnshownUnlockKey `protobuf:"bytes,1005,opt,name=unshown_unlock_key,json=unshownUnlockKey,proto3" json:"unshown_unlock_key,omitempty"`
-	// Set once the cluster is being handed back to Docker, a field of Holdfast's own from cluster format 2 on.
+	// Set once the cluster is being handed back to Docker, a field of Holdfast's own.
 	HandBack *HandBack `protobuf:"bytes,1006,opt,name=hand_back,json=handBack,proto3" json:"hand_back,omitempty"`
-	// Set if the cluster was taken over from Docker, a field of Holdfast's own from cluster format 3 on.
+	// Set if the cluster was taken over from Docker, a field of Holdfast's own.
 	TakeOver *TakeOver `protobuf:"bytes,1007,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
-	// The services that were created up to this revision have the legacy defaults, a field of Holdfast's own from cluster format 4 on. It
-	// is set only until the leader has recorded that in each of these services.
+	// Only old data has these two fields, and nothing reads them.
 	LegacyDefaultsUntil uint64 `protobuf:"varint,1008,opt,name=legacy_defaults_until,json=legacyDefaultsUntil,proto3" json:"legacy_defaults_until,omitempty"`
-	// The revision at which the cluster was raised to format 4, a field of Holdfast's own. In the services that were created up to it, a
-	// node that returns takes its slots back at any time.
-	FirstHomeWinsUntil uint64 `protobuf:"varint,1009,opt,name=first_home_wins_until,json=firstHomeWinsUntil,proto3" json:"first_home_wins_until,omitempty"`
-	XXX_unrecognized   []byte `json:"-"`
+	FirstHomeWinsUntil  uint64 `protobuf:"varint,1009,opt,name=first_home_wins_until,json=firstHomeWinsUntil,proto3" json:"first_home_wins_until,omitempty"`
+	XXX_unrecognized    []byte `json:"-"`
 }
 
 func (m *Cluster) Reset()         { *m = Cluster{} }
@@ -2631,7 +2627,7 @@ type ClientCertificate struct {
 	// ID of the key of the root that has signed it, in hexadecimal.
 	RootKeyID string `protobuf:"bytes,7,opt,name=root_key_id,json=rootKeyId,proto3" json:"root_key_id,omitempty"`
 	Revoked   bool   `protobuf:"varint,8,opt,name=revoked,proto3" json:"revoked,omitempty"`
-	// From cluster format 4 on: a copy of the scope in the certificate, if it has one.
+	// A copy of the scope in the certificate, if it has one.
 	Scope            *ClientScope `protobuf:"bytes,9,opt,name=scope,proto3" json:"scope,omitempty"`
 	XXX_unrecognized []byte       `json:"-"`
 }
@@ -2984,22 +2980,20 @@ type Resource struct {
 	// The resource's value. If its type URL is "type.holdfast/json", it must be JSON, and diffs compare it field by field.
 	Payload *types.Any `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
 	// What controllers have observed. It is no part of the spec, so a change raises no generation and keeps no version.
-	// Cluster format 3.
 	Status *types.Any `protobuf:"bytes,1000,opt,name=status,proto3" json:"status,omitempty"`
 	// Time to live, at least one second. The leader removes the resource if neither a change of its spec nor a call of
-	// Expiry.Renew comes for this long. Cluster format 3.
+	// Expiry.Renew comes for this long.
 	TTL *types.Duration `protobuf:"bytes,1001,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// ID of the resource's session, which is another resource with a time to live. The leader removes the resource soon after
-	// its session has expired or was removed. Cluster format 4.
+	// its session has expired or was removed.
 	SessionID string `protobuf:"bytes,1002,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
 	// KIND/NAME of the resource that owns this one. The owner exists for as long as this resource does, and its deletion deletes this
-	// resource first. Cluster format 7.
+	// resource first.
 	Owner string `protobuf:"bytes,1003,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Names of the cleanups that must be done before the resource is removed, at most 16. Only the managers add and remove the
-	// finalizer "children". Cluster format 7.
+	// finalizer "children".
 	Finalizers []string `protobuf:"bytes,1004,rep,name=finalizers,proto3" json:"finalizers,omitempty"`
 	// Set if the resource was deleted, but still has finalizers or children. Only the managers set it, and nobody clears it.
-	// Cluster format 7.
 	DeletedAt        *types.Timestamp `protobuf:"bytes,1005,opt,name=deleted_at,json=deletedAt,proto3" json:"deleted_at,omitempty"`
 	XXX_unrecognized []byte           `json:"-"`
 }
@@ -3116,10 +3110,10 @@ type Extension struct {
 	Meta        Meta        `protobuf:"bytes,2,opt,name=meta,proto3" json:"meta"`
 	Annotations Annotations `protobuf:"bytes,3,opt,name=annotations,proto3" json:"annotations"`
 	Description string      `protobuf:"bytes,4,opt,name=description,proto3" json:"description,omitempty"`
-	// Holdfast's own field, from cluster format 5 on: what the values of the resources must look like. Only this field and the next one
+	// Holdfast's own field: what the values of the resources must look like. Only this field and the next one
 	// can change.
 	Schema *Schema `protobuf:"bytes,1000,opt,name=schema,proto3" json:"schema,omitempty"`
-	// From cluster format 7 on: how many earlier versions each resource of the kind keeps at most. The limit in the cluster's spec applies,
+	// How many earlier versions each resource of the kind keeps at most. The limit in the cluster's spec applies,
 	// too. 0 means that the kind has no limit of its own.
 	MaxVersions      uint64 `protobuf:"varint,1001,opt,name=max_versions,json=maxVersions,proto3" json:"max_versions,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -3256,11 +3250,11 @@ type Volume struct {
 	PublishStatus []*VolumePublishStatus `protobuf:"bytes,4,rep,name=publish_status,json=publishStatus,proto3" json:"publish_status,omitempty"`
 	VolumeInfo    *VolumeInfo            `protobuf:"bytes,5,opt,name=volume_info,json=volumeInfo,proto3" json:"volume_info,omitempty"`
 	PendingDelete bool                   `protobuf:"varint,6,opt,name=pending_delete,json=pendingDelete,proto3" json:"pending_delete,omitempty"`
-	// Holdfast's own field, from cluster format 3 on: why the last attempt to create or delete the volume has failed.
+	// Holdfast's own field: why the last attempt to create or delete the volume has failed.
 	Failure string `protobuf:"bytes,1000,opt,name=failure,proto3" json:"failure,omitempty"`
-	// From cluster format 4 on: the machines from which the volume was detached without an unmount, the oldest first.
+	// The machines from which the volume was detached without an unmount, the oldest first.
 	StaleMounts []*StaleMount `protobuf:"bytes,1001,rep,name=stale_mounts,json=staleMounts,proto3" json:"stale_mounts,omitempty"`
-	// From cluster format 4 on: the nodes to which the driver has refused to attach the volume lately.
+	// The nodes to which the driver has refused to attach the volume lately.
 	Refusals         []*AttachRefusal `protobuf:"bytes,1002,rep,name=refusals,proto3" json:"refusals,omitempty"`
 	XXX_unrecognized []byte           `json:"-"`
 }
@@ -3509,7 +3503,7 @@ type Release struct {
 	// When its services ran as they should, or why they do not. Neither is set until one of them is known, and then they never change.
 	SucceededAt *types.Timestamp `protobuf:"bytes,17,opt,name=succeeded_at,json=succeededAt,proto3" json:"succeeded_at,omitempty"`
 	Failure     string           `protobuf:"bytes,18,opt,name=failure,proto3" json:"failure,omitempty"`
-	// The remaining fields exist from cluster format 4 on. A spec of the release had canaries, and was replaced before anybody had promoted it.
+	// A spec of the release had canaries, and was replaced before anybody had promoted it.
 	NeverPromoted bool `protobuf:"varint,19,opt,name=never_promoted,json=neverPromoted,proto3" json:"never_promoted,omitempty"`
 	// A rollback of the stack has replaced the release then.
 	Aborted bool `protobuf:"varint,20,opt,name=aborted,proto3" json:"aborted,omitempty"`
@@ -3519,7 +3513,7 @@ type Release struct {
 	RollbackWait *RollbackWait `protobuf:"bytes,22,opt,name=rollback_wait,json=rollbackWait,proto3" json:"rollback_wait,omitempty"`
 	// The homes of the services that this release has removed, or that were removed with it.
 	Homes []*ServiceHomes `protobuf:"bytes,23,rep,name=homes,proto3" json:"homes,omitempty"`
-	// From cluster format 5 on. Not set if there was no release to return to, or if the release has no room for it.
+	// Not set if there was no release to return to, or if the release has no room for it.
 	Undo             *ReleaseUndo `protobuf:"bytes,24,opt,name=undo,proto3" json:"undo,omitempty"`
 	XXX_unrecognized []byte       `json:"-"`
 }

@@ -224,7 +224,7 @@ type NodeSpec struct {
 	DesiredRole  NodeRole              `protobuf:"varint,2,opt,name=desired_role,json=desiredRole,proto3,enum=docker.swarmkit.v1.NodeRole" json:"desired_role,omitempty"`
 	Membership   NodeSpec_Membership   `protobuf:"varint,3,opt,name=membership,proto3,enum=docker.swarmkit.v1.NodeSpec_Membership" json:"membership,omitempty"`
 	Availability NodeSpec_Availability `protobuf:"varint,4,opt,name=availability,proto3,enum=docker.swarmkit.v1.NodeSpec_Availability" json:"availability,omitempty"`
-	// Holdfast's own field, from cluster format 2 on. How the node is emptied while its availability is DRAIN.
+	// Holdfast's own field. How the node is emptied while its availability is DRAIN.
 	Drain *Drain `protobuf:"bytes,1000,opt,name=drain,proto3" json:"drain,omitempty"`
 	// Holdfast's own field. The port on which the engine listens once it is promoted, if that is known: workers do not report it.
 	ListenPort       uint32 `protobuf:"varint,1001,opt,name=listen_port,json=listenPort,proto3" json:"listen_port,omitempty"`
@@ -388,9 +388,9 @@ type ServiceSpec struct {
 	Rebalance bool `protobuf:"varint,1003,opt,name=rebalance,proto3" json:"rebalance,omitempty"`
 	// How long a node may take to start a task before another node gets it.
 	StartDeadline *types.Duration `protobuf:"bytes,1004,opt,name=start_deadline,json=startDeadline,proto3" json:"start_deadline,omitempty"`
-	// From cluster format 2 on: a slot that has run on a node waits for that node, until the node is removed.
+	// A slot that has run on a node waits for that node, until the node is removed.
 	Sticky bool `protobuf:"varint,1005,opt,name=sticky,proto3" json:"sticky,omitempty"`
-	// From cluster format 3 on: the restart delay doubles up to this limit while tasks keep failing. Without it, the delay is constant.
+	// The restart delay doubles up to this limit while tasks keep failing. Without it, the delay is constant.
 	RestartMaxDelay  *types.Duration `protobuf:"bytes,1006,opt,name=restart_max_delay,json=restartMaxDelay,proto3" json:"restart_max_delay,omitempty"`
 	XXX_unrecognized []byte          `json:"-"`
 }
@@ -1844,9 +1844,9 @@ type ClusterSpec struct {
 	Controllers bool `protobuf:"varint,1002,opt,name=controllers,proto3" json:"controllers,omitempty"`
 	// A manager that joins with an empty state directory replaces the member that has its hostname and its address.
 	AutoReplace bool `protobuf:"varint,1003,opt,name=auto_replace,json=autoReplace,proto3" json:"auto_replace,omitempty"`
-	// From cluster format 3 on: the managers refuse exec, cp, top and stats, and start no relays.
+	// The managers refuse exec, cp, top and stats, and start no relays.
 	DisableExec bool `protobuf:"varint,1004,opt,name=disable_exec,json=disableExec,proto3" json:"disable_exec,omitempty"`
-	// From cluster format 4 on: limits for the size of resources.
+	// Limits for the size of resources.
 	ResourceQuota    *ResourceQuota `protobuf:"bytes,1005,opt,name=resource_quota,json=resourceQuota,proto3" json:"resource_quota,omitempty"`
 	XXX_unrecognized []byte         `json:"-"`
 }

@@ -1734,10 +1734,10 @@ type NodeStatus struct {
 	State   NodeStatus_State `protobuf:"varint,1,opt,name=state,proto3,enum=docker.swarmkit.v1.NodeStatus_State" json:"state,omitempty"`
 	Message string           `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Addr    string           `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
-	// Holdfast's own fields, from cluster format 2 on. Since when an engine has this state, and the heartbeat period that it was told.
+	// Holdfast's own fields. Since when an engine has this state, and the heartbeat period that it was told.
 	Since           *types.Timestamp `protobuf:"bytes,1000,opt,name=since,proto3" json:"since,omitempty"`
 	HeartbeatPeriod *types.Duration  `protobuf:"bytes,1001,opt,name=heartbeat_period,json=heartbeatPeriod,proto3" json:"heartbeat_period,omitempty"`
-	// From cluster format 4 on: the engine was ready at the takeover of its swarm, and has not connected to a manager since. A firewall may
+	// The engine was ready at the takeover of its swarm, and has not connected to a manager since. A firewall may
 	// be in its way, so it becomes UNKNOWN instead of DOWN, and keeps its tasks. Values from clients are not stored.
 	Awaited bool `protobuf:"varint,1002,opt,name=awaited,proto3" json:"awaited,omitempty"`
 	// The engine has not connected since a restore, or since a new cluster was forced at a new address. It may not know where the managers
@@ -2194,7 +2194,7 @@ type UpdateConfig struct {
 	Order           UpdateConfig_UpdateOrder   `protobuf:"varint,6,opt,name=order,proto3,enum=docker.swarmkit.v1.UpdateConfig_UpdateOrder" json:"order,omitempty"`
 	// A field of Holdfast's own. How long an update may continue without any progress before it fails.
 	ProgressDeadline *types.Duration `protobuf:"bytes,1000,opt,name=progress_deadline,json=progressDeadline,proto3" json:"progress_deadline,omitempty"`
-	// Holdfast's own fields, from cluster format 3 on. The number of slots after which an update is held until it is promoted; 0 for none.
+	// Holdfast's own fields. The number of slots after which an update is held until it is promoted; 0 for none.
 	Canary uint64 `protobuf:"varint,1001,opt,name=canary,proto3" json:"canary,omitempty"`
 	// How long the update is held before it is promoted automatically, unless a canary has failed. Not set or 0 means never.
 	PromoteAfter     *types.Duration `protobuf:"bytes,1002,opt,name=promote_after,json=promoteAfter,proto3" json:"promote_after,omitempty"`
@@ -2299,17 +2299,17 @@ type UpdateStatus struct {
 	StartedAt   *types.Timestamp         `protobuf:"bytes,2,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	CompletedAt *types.Timestamp         `protobuf:"bytes,3,opt,name=completed_at,json=completedAt,proto3" json:"completed_at,omitempty"`
 	Message     string                   `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
-	// Holdfast's own fields, from cluster format 2 on.
+	// Holdfast's own fields.
 	Progress *UpdateProgress `protobuf:"bytes,1000,opt,name=progress,proto3" json:"progress,omitempty"`
 	// It is paused because a user wants that, and not because it has failed.
 	PausedByUser bool `protobuf:"varint,1001,opt,name=paused_by_user,json=pausedByUser,proto3" json:"paused_by_user,omitempty"`
-	// Holdfast's own fields, from cluster format 3 on.
+	// Holdfast's own fields.
 	Canary *CanaryStatus `protobuf:"bytes,1002,opt,name=canary,proto3" json:"canary,omitempty"`
 	// When the update first started, if it was resumed since. Resuming changes started_at.
 	FirstStartedAt *types.Timestamp `protobuf:"bytes,1003,opt,name=first_started_at,json=firstStartedAt,proto3" json:"first_started_at,omitempty"`
 	// The update was resumed, and the slots that have the new spec have not passed the monitor period yet.
 	Retrying bool `protobuf:"varint,1004,opt,name=retrying,proto3" json:"retrying,omitempty"`
-	// From cluster format 5 on: the update has failed, but the service was scaled since, and no failing task was left. Docker's clients then
+	// The update has failed, but the service was scaled since, and no failing task was left. Docker's clients then
 	// see no update status, and all tasks count as up to date.
 	Dismissed        bool   `protobuf:"varint,1005,opt,name=dismissed,proto3" json:"dismissed,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -2476,7 +2476,7 @@ type UpdateProgress struct {
 	IdleSlots uint64 `protobuf:"varint,1002,opt,name=idle_slots,json=idleSlots,proto3" json:"idle_slots,omitempty"`
 	// Why it has stopped tasks sooner than its config says.
 	StoppedFirst UpdateProgress_StoppedFirst `protobuf:"varint,1003,opt,name=stopped_first,json=stoppedFirst,proto3,enum=docker.swarmkit.v1.UpdateProgress_StoppedFirst" json:"stopped_first,omitempty"`
-	// From cluster format 3 on: it has made no progress for a long time, and goes on nevertheless.
+	// It has made no progress for a long time, and goes on nevertheless.
 	Stalled          bool   `protobuf:"varint,1004,opt,name=stalled,proto3" json:"stalled,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -2658,7 +2658,7 @@ type TaskStatus struct {
 	PortStatus    *PortStatus                `protobuf:"bytes,6,opt,name=port_status,json=portStatus,proto3" json:"port_status,omitempty"`
 	AppliedBy     string                     `protobuf:"bytes,7,opt,name=applied_by,json=appliedBy,proto3" json:"applied_by,omitempty"`
 	AppliedAt     *types.Timestamp           `protobuf:"bytes,8,opt,name=applied_at,json=appliedAt,proto3" json:"applied_at,omitempty"`
-	// What message and err say, for programs. Managers set it in some of the statuses that they write, from cluster format 4 on.
+	// What message and err say, for programs. Managers set it in some of the statuses that they write.
 	Reason           *TaskReason `protobuf:"bytes,1000,opt,name=reason,proto3" json:"reason,omitempty"`
 	XXX_unrecognized []byte      `json:"-"`
 }
@@ -3555,7 +3555,7 @@ func (m *CAConfig) GetForceRotate() uint64 {
 // OrchestrationConfig configures the orchestration of tasks.
 type OrchestrationConfig struct {
 	TaskHistoryRetentionLimit int64 `protobuf:"varint,1,opt,name=task_history_retention_limit,json=taskHistoryRetentionLimit,proto3" json:"task_history_retention_limit,omitempty"`
-	// Holdfast's own field, from cluster format 2 on. How many tasks all services may want together; 0 means the default.
+	// Holdfast's own field. How many tasks all services may want together; 0 means the default.
 	MaxTasks         uint64 `protobuf:"varint,1000,opt,name=max_tasks,json=maxTasks,proto3" json:"max_tasks,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -4973,7 +4973,7 @@ type RootRotation struct {
 	CACert            []byte `protobuf:"bytes,1,opt,name=ca_cert,json=caCert,proto3" json:"ca_cert,omitempty"`
 	CAKey             []byte `protobuf:"bytes,2,opt,name=ca_key,json=caKey,proto3" json:"ca_key,omitempty"`
 	CrossSignedCACert []byte `protobuf:"bytes,3,opt,name=cross_signed_ca_cert,json=crossSignedCaCert,proto3" json:"cross_signed_ca_cert,omitempty"`
-	// Holdfast's own field, from cluster format 2 on. The rotation does not wait for engines anymore.
+	// Holdfast's own field. The rotation does not wait for engines anymore.
 	Forced           bool   `protobuf:"varint,1000,opt,name=forced,proto3" json:"forced,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -5428,9 +5428,9 @@ type JobRun struct {
 	EndedAt   *types.Timestamp `protobuf:"bytes,5,opt,name=ended_at,json=endedAt,proto3" json:"ended_at,omitempty"`
 	// Why it has failed, or was skipped.
 	Message string `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
-	// From cluster format 3 on: a digest of the spec of the run. It is set when that spec is replaced. In format 3, only completed runs have it.
+	// A digest of the spec of the run. It is set when that spec is replaced.
 	SpecDigest []byte `protobuf:"bytes,7,opt,name=spec_digest,json=specDigest,proto3" json:"spec_digest,omitempty"`
-	// From cluster format 4 on: a digest of the secrets and configs of that spec, which spec_digest leaves out.
+	// A digest of the secrets and configs of that spec, which spec_digest leaves out.
 	DataDigest       []byte `protobuf:"bytes,1000,opt,name=data_digest,json=dataDigest,proto3" json:"data_digest,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -5861,7 +5861,7 @@ type VolumePublishStatus struct {
 	PublishContext map[string]string         `protobuf:"bytes,3,rep,name=publish_context,json=publishContext,proto3" json:"publish_context,omitempty" protobuf_key:"bytes,1,opt,name=key,proto3" protobuf_val:"bytes,2,opt,name=value,proto3"`
 	// Why the last attempt to attach or detach the volume has failed.
 	Message string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"`
-	// Holdfast's own fields, from cluster format 3 on. The ID by which the driver knows the node. It is needed after the node is removed.
+	// Holdfast's own fields. The ID by which the driver knows the node. It is needed after the node is removed.
 	CSINodeID string `protobuf:"bytes,1000,opt,name=csi_node_id,json=csiNodeId,proto3" json:"csi_node_id,omitempty"`
 	// The revision that added this status, or at which the driver has last confirmed it. It is 0 until the driver has confirmed an
 	// attachment that is in doubt, such as one by Docker's managers. After a restore, it is the largest number until the node has

@@ -43,7 +43,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/id"
 	"holdfast/internal/rpc/wire"
 )
@@ -108,8 +107,6 @@ type Client struct {
 	asked       atomic.Bool            // a manager was asked for its revision
 	closed      atomic.Bool
 	format      atomic.Uint32 // of the cluster, when the client last learned it
-	// unconfirmed has the fields that are newer than that format.
-	unconfirmed atomic.Pointer[clusterformat.Fields]
 }
 
 // New returns a Client. It connects when the first call is made.
@@ -124,7 +121,6 @@ func New(opts Options) (*Client, error) {
 	}
 	opts.Endpoints = slices.Clone(opts.Endpoints)
 	c := &Client{opts: opts, certificate: certificate}
-	c.sawFormat(1)
 	for i := range opts.Endpoints {
 		e, err := c.newEndpoint(i)
 		if err != nil {
@@ -211,7 +207,7 @@ func (c *Client) readTrailer(trailer metadata.MD) error {
 	}
 	for _, v := range trailer.Get(wire.ClusterFormat) { // it saves the search of each write for fields that the format may lack
 		if format, err := strconv.ParseUint(v, 10, 32); err == nil && c.cluster.Load() == nil {
-			c.sawFormat(uint32(format))
+			c.format.Store(uint32(format))
 		}
 	}
 	for _, id := range trailer.Get(wire.Cluster) {

@@ -10,59 +10,42 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 )
 
-// oldLeader returns a manager that accepts every write, as one of an earlier release does with fields that it does not know. It has the
-// service "stored", with a label that it has never read.
+// oldLeader returns a manager that accepts every write, as one that is not upgraded yet does with fields that it does not know.
 func oldLeader(t *testing.T, format *uint32) (*fake, *client.Client) {
 	f := newFake(t, []string{"a"}, func(_ *manager, c received) (any, error) {
-		list, isList := c.request.(*holdfast.ListRequest)
-		if !isList {
+		if _, isList := c.request.(*holdfast.ListRequest); !isList {
 			return &api.UpdateServiceResponse{}, nil
 		}
 		o := &holdfast.Object{}
-		switch {
-		case list.Kind == holdfast.Kind_KIND_CLUSTER:
-			o.SetValue(&api.Cluster{Format: *format})
-		case list.Selector.Names[0] == "stored":
-			o.SetValue(&api.Service{Spec: *labelled("stored", "holdfast.canary", "1")})
-		default:
-			return &holdfast.ListResponse{}, nil
-		}
+		o.SetValue(&api.Cluster{Format: *format})
 		return &holdfast.ListResponse{Objects: []*holdfast.Object{o}}, nil
 	})
 	return f, f.client(t, client.Options{Endpoints: []string{"unix:///a"}})
 }
 
-func labelled(name, label, value string) *api.ServiceSpec {
-	return &api.ServiceSpec{Annotations: api.Annotations{Name: name, Labels: map[string]string{label: value}}}
-}
-
 func TestSettingsNeedTheirFormat(t *testing.T) {
 	canary := api.ServiceSpec{Annotations: api.Annotations{Name: "web"}, Update: &api.UpdateConfig{Canary: 1}}
 	update := func(spec *api.ServiceSpec) *api.UpdateServiceRequest { return &api.UpdateServiceRequest{Spec: spec} }
-	resource := &holdfast.Object{}
-	resource.SetValue(&api.Resource{TTL: &types.Duration{Seconds: 1}})
+	create := func(r *api.Resource) *holdfast.TxnRequest {
+		o := &holdfast.Object{}
+		o.SetValue(r)
+		return &holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Create{Create: o}}}}
+	}
 	for name, c := range map[string]struct {
 		request any
 		needs   uint32
 	}{
 		"no setting":           {update(&api.ServiceSpec{Update: &api.UpdateConfig{Parallelism: 1}}), 1},
-		"a field":              {update(&canary), 3},
-		"a value of zero":      {update(&api.ServiceSpec{RestartMaxDelay: &types.Duration{}}), 3},
-		"two formats":          {update(&api.ServiceSpec{Sticky: true, Update: canary.Update}), 3},
-		"a label":              {update(labelled("web", "holdfast.sticky", "true")), 2},
-		"a label that is off":  {update(labelled("web", "holdfast.canary", "0")), 1},
-		"a stored label":       {update(labelled("stored", "holdfast.canary", "1")), 1},
-		"a changed label":      {update(labelled("stored", "holdfast.canary", "2")), 3},
-		"a request's field":    {&api.UpdateServiceRequest{ClearLegacyDefaults: true}, 4},
-		"a service of a stack": {&holdfast.DeployRequest{Services: []api.ServiceSpec{{}, canary}}, 3},
-		"a stack's volume":     {&holdfast.DeployRequest{Volumes: []api.VolumeSpec{{}}}, 3},
-		"a drain":              {&api.UpdateNodeRequest{Spec: &api.NodeSpec{Drain: &api.Drain{Evict: true}}}, 2},
-		"a cluster's setting":  {&api.UpdateClusterRequest{Spec: &api.ClusterSpec{DisableExec: true}}, 3},
-		"a new secret":         {&api.CreateSecretRequest{Spec: &api.SecretSpec{Driver: &api.Driver{}}}, 3},
-		"a stored secret":      {&api.UpdateSecretRequest{Spec: &api.SecretSpec{Driver: &api.Driver{}}}, 1},
-		"a transaction":        {&holdfast.TxnRequest{Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Create{Create: resource}}}}, 3},
+		"a field":              {update(&canary), clusterformat.Oldest},
+		"a value of zero":      {update(&api.ServiceSpec{RestartMaxDelay: &types.Duration{}}), clusterformat.Oldest},
+		"a service of a stack": {&holdfast.DeployRequest{Services: []api.ServiceSpec{{}, canary}}, clusterformat.Oldest},
+		"a drain":              {&api.UpdateNodeRequest{Spec: &api.NodeSpec{Drain: &api.Drain{Evict: true}}}, clusterformat.Oldest},
+		"the hold":             {&api.UpdateClusterRequest{Spec: &api.ClusterSpec{HoldFormat: true}}, 1},
+		"a transaction":        {create(&api.Resource{Finalizers: []string{"cloud"}}), clusterformat.Oldest},
+		"what was read":        {create(&api.Resource{Meta: api.Meta{Generation: 1}}), 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var format uint32
@@ -98,13 +81,13 @@ func TestFormatIsReadOnlyWhileItIsTooLow(t *testing.T) {
 		t.Errorf("without a setting: %v, %d reads", err, len(f.received("List")))
 	}
 	canary := &api.ServiceSpec{Annotations: api.Annotations{Name: "web"}, Update: &api.UpdateConfig{Canary: 1}}
-	if err := send(canary); err == nil || !strings.Contains(err.Error(), "service web: canaries") || errkind.Hint(err) == "" {
+	if err := send(canary); err == nil || !strings.Contains(err.Error(), "the field canary") || errkind.Hint(err) == "" {
 		t.Errorf("in format 2: %v", err)
 	}
-	format = 3
+	format = clusterformat.Oldest
 	for range 3 {
 		if err := send(canary); err != nil {
-			t.Errorf("in format 3: %v", err)
+			t.Errorf("after the upgrade: %v", err)
 		}
 	}
 	if reads := f.received("List"); len(reads) != 2 || reads[0].freshness != "linearizable" {
@@ -114,8 +97,8 @@ func TestFormatIsReadOnlyWhileItIsTooLow(t *testing.T) {
 
 func TestFirstReplyHasTheFormat(t *testing.T) {
 	canary := &api.UpdateServiceRequest{Spec: &api.ServiceSpec{Update: &api.UpdateConfig{Canary: 1}}}
-	for announced, wantQuestions := range map[string]int{"": 1, "2": 1, "3": 0, "99": 0} {
-		f, cl := oldLeader(t, new(uint32(3)))
+	for announced, wantQuestions := range map[string]int{"": 1, "2": 1, "7": 0, "99": 0} {
+		f, cl := oldLeader(t, new(uint32(clusterformat.Oldest)))
 		f.managers["a"].format = announced
 		for _, request := range []*api.UpdateServiceRequest{{}, canary} {
 			if _, err := cl.Control().UpdateService(t.Context(), request); err != nil {

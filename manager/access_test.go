@@ -25,7 +25,6 @@ import (
 	"holdfast/internal/scope"
 	"holdfast/manager"
 	"holdfast/manager/call"
-	"holdfast/manager/state/store"
 )
 
 // as returns a connection through the network with a certificate.
@@ -41,7 +40,7 @@ func (r running) as(t testing.TB, b ca.Bundle) *grpc.ClientConn {
 // managerEngine returns the ID of a new node of an engine that has joined with the token for managers.
 func (r running) managerEngine(t *testing.T) string {
 	t.Helper()
-	eventually(t, func() bool { return r.Cluster().Format >= store.FormatSlots })
+	eventually(t, func() bool { return r.Cluster() != nil })
 	return must(api.NewNodeCAClient(r.control(t)).IssueNodeCertificate(t.Context(), &api.IssueNodeCertificateRequest{
 		Token: r.Cluster().RootCA.JoinTokens.Manager, CSR: must(ca.Request(must(r.Issue("e", ca.Worker)).Key)),
 	})).NodeID

@@ -21,6 +21,7 @@ import (
 	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/internal/swarm/mirror"
+	"holdfast/manager/internal/upgrade"
 	"holdfast/manager/leader"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/stackapi"
@@ -106,12 +107,45 @@ func (s *services) leadUntilHandBack(ctx context.Context) error {
 	defer s.driverCalls.Wait() // they end with the term in which they began
 	group, ctx := errgroup.WithContext(ctx)
 	leading, stop := context.WithCancel(ctx)
-	group.Go(func() error { return s.member.Lead(leading, s.leaderTasks) })
+	group.Go(func() error {
+		if err := s.leadUntilUpgraded(leading); err != nil {
+			return err
+		}
+		return s.member.Lead(leading, s.leaderTasks)
+	})
 	if s.member.Node.WaitForCluster(ctx, func() bool { return clusterstate.IsHandedBack(s.member.Cluster()) }) == nil {
 		s.member.Logger.Warn("the cluster was handed back to Docker; this manager now serves only the cluster's history")
 	}
 	stop()
 	return group.Wait()
+}
+
+// leadUntilUpgraded returns once this build can run the cluster's format, or ctx has ended. Until then, the leader runs only the upgrade.
+func (s *services) leadUntilUpgraded(ctx context.Context) error {
+	m := s.member
+	isUpgraded := func() bool { return !upgrade.IsAwaited(m.Cluster()) }
+	if m.Node.WaitFor(ctx, m.Loaded) != nil || isUpgraded() {
+		return nil //nolint:nilerr // this manager stops
+	}
+
+	var group errgroup.Group
+	waiting, stop := context.WithCancel(ctx)
+	group.Go(func() error {
+		return m.Lead(waiting, func() []leader.Task {
+			if s.mode.follows || !s.mode.fits() { // the nodes are the swarm's
+				return []leader.Task{s.upgradeTask()}
+			}
+			return []leader.Task{s.upgradeTask(), leader.Dismissals{Nodes: leader.Nodes{Raft: m.Node, Store: m.Store}}}
+		})
+	})
+	m.Node.WaitForCluster(ctx, isUpgraded) //nolint:errcheck,gosec // it fails only if this manager stops
+	stop()
+	return group.Wait()
+}
+
+func (s *services) upgradeTask() leader.Task {
+	m := s.member
+	return &upgrade.Task{Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger}
 }
 
 // describeMigration returns the state of a hand-back, and the manager engines that should take a feed and do not.
@@ -144,7 +178,7 @@ func (s *services) leaderTasks() []leader.Task {
 	m, distrusts := s.member, s.member.Clocks.Distrusts
 	always := []leader.Task{
 		leader.History{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts},
-		leader.Format{Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger},
+		s.upgradeTask(),
 		&stackapi.Recorder{Store: m.Store, Clock: m.Clock},
 	}
 	if s.mode.follows || !s.mode.fits() { // the swarm's managers do the rest
@@ -162,8 +196,6 @@ func (s *services) leaderTasks() []leader.Task {
 	return append(always,
 		leader.Nodes{Raft: m.Node, Store: m.Store},
 		&journal.Journal{Raft: m.Node, Store: m.Store, Logger: m.Logger},
-		leader.Roles{Store: m.Store},
-		leader.LegacyDefaults{Store: m.Store},
 		leader.Rotation{Store: m.Store, ClusterID: m.ClusterID, Managers: m},
 		leader.EngineKeys{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock},
 		s.workers.Leader,

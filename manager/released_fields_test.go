@@ -12,26 +12,23 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// A field that no fixture contains could be lost without any test failing. The releases that have the fixture eventful were recorded with
-// this check.
+// A field that no fixture contains could be lost without any test failing. The table of settings has the fields of the newest format, so
+// this test finds them as soon as a release with that format is recorded.
 func TestReleasedFixturesHaveEveryField(t *testing.T) {
-	for _, release := range compat.Fixtures(t, "eventful") {
-		t.Run(release.Release, func(t *testing.T) {
-			objects, format := objectsStoredBy(t, release.Release)
-			fields := storedFieldsOf(format)
-			if len(fields) == 0 {
-				t.Fatalf("format %d has added no field", format)
-			}
-			for _, f := range fields {
-				hasField := func(o state.Object) bool {
-					_, found := clusterformat.Fields{f}.FirstSetIn(o)
-					return found
-				}
-				if !slices.ContainsFunc(objects, hasField) {
-					t.Errorf("no fixture has the field %s.%s; add it to scripts/fixtures/write.sh", f.Message.Name(), f.Name)
-				}
-			}
-		})
+	releases := compat.Fixtures(t, "eventful")
+	objects, format := objectsStoredBy(t, releases[len(releases)-1].Release)
+	if format < clusterformat.Oldest || len(objects) == 0 {
+		t.Fatalf("the fixtures of the last release have format %d, and %d objects", format, len(objects))
+	}
+
+	for _, f := range storedSettings() {
+		hasField := func(o state.Object) bool {
+			_, found := clusterformat.Fields{f}.FirstSetIn(o)
+			return found
+		}
+		if isStored := slices.ContainsFunc(objects, hasField); isStored != (format == clusterformat.Newest) {
+			t.Errorf("a fixture of format %d has the field %s.%s: %t; see scripts/fixtures/write.sh", format, f.Message.Name(), f.Name, isStored)
+		}
 	}
 }
 
@@ -58,18 +55,18 @@ func objectsStoredBy(t *testing.T, release string) (objects []state.Object, form
 	return objects, format
 }
 
-// storedFieldsOf returns the stored fields that a format has added, with those of the messages that it has added.
-func storedFieldsOf(format uint32) (fields clusterformat.Fields) {
-	for _, f := range clusterformat.NewerThan(format - 1) {
-		if f.Format == format && !strings.HasSuffix(f.Message.Name(), "Request") {
-			fields = append(fields, withNestedFields(f, clusterformat.NewerThan(format))...)
+// storedSettings returns the stored fields that the newest format has added, with those of the messages that it has added.
+func storedSettings() (fields clusterformat.Fields) {
+	for _, f := range clusterformat.Settings() {
+		if !strings.HasSuffix(f.Message.Name(), "Request") {
+			fields = append(fields, withNestedFields(f)...)
 		}
 	}
 	return fields
 }
 
-// withNestedFields returns a field, and the fields of the messages in it at any depth, except for those that were added later.
-func withNestedFields(f clusterformat.Field, later clusterformat.Fields) clusterformat.Fields {
+// withNestedFields returns a field, and the fields of the messages in it at any depth.
+func withNestedFields(f clusterformat.Field) clusterformat.Fields {
 	fields := clusterformat.Fields{f}
 	field, _ := f.Message.FieldByName(f.Name)
 	message := field.Type
@@ -81,9 +78,8 @@ func withNestedFields(f clusterformat.Field, later clusterformat.Fields) cluster
 		return fields
 	}
 	for nested := range message.Fields() {
-		isNested := func(other clusterformat.Field) bool { return other.Message == message && other.Name == nested.Name }
-		if nested.Tag.Get("protobuf") != "" && !slices.ContainsFunc(later, isNested) {
-			fields = append(fields, withNestedFields(clusterformat.Field{Message: message, Name: nested.Name}, later)...)
+		if nested.Tag.Get("protobuf") != "" {
+			fields = append(fields, withNestedFields(clusterformat.Field{Message: message, Name: nested.Name})...)
 		}
 	}
 	return fields

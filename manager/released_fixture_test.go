@@ -98,10 +98,10 @@ func (d fixtureDir) run(t *testing.T, cfg Config, now time.Time, use func(fixtur
 	select {
 	case m := <-ready:
 		m.client = c
-		use(m)
 		if err := m.member.Node.WaitFor(ctx, func() bool { return m.member.Store.ClusterFormat() == store.Format }); err != nil {
-			t.Errorf("the cluster stays in format %d: %v", m.member.Store.ClusterFormat(), err)
+			t.Fatalf("the cluster stays in format %d: %v", m.member.Store.ClusterFormat(), err)
 		}
+		use(m)
 	case <-ctx.Done():
 		t.Fatal("the manager did not become ready")
 	}

@@ -5,15 +5,15 @@ import (
 	"testing"
 
 	"holdfast/errkind"
+	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/backup"
 	"holdfast/manager/internal/recovery"
 )
 
 func TestReleasedBackupWithPassphrase(t *testing.T) {
 	forEachFixture(t, "passphrase-backup", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
 		noError(t, os.WriteFile(dir.file("wrong"), []byte("another passphrase\n"), 0o600))
-		wrong, err := backup.Keys{PassphraseFile: dir.file("wrong")}.Identities()
+		wrong, err := backupfile.Keys{PassphraseFile: dir.file("wrong")}.Identities()
 		noError(t, err)
 		if _, _, err := recovery.ReadBackup(dir.file("backup"), wrong); !errkind.Is(err, errkind.NotAllowed) {
 			t.Errorf("with a wrong passphrase: %v", err)
@@ -29,7 +29,7 @@ func TestReleasedBackupWithByteOrderMark(t *testing.T) {
 }
 
 func checkPassphraseBackup(t *testing.T, f compat.Fixture, dir fixtureDir) {
-	identities, err := backup.Keys{PassphraseFile: dir.file("passphrase")}.Identities()
+	identities, err := backupfile.Keys{PassphraseFile: dir.file("passphrase")}.Identities()
 	noError(t, err)
 	s, madeAt, err := recovery.ReadBackup(dir.file("backup"), identities)
 	noError(t, err)

@@ -141,7 +141,7 @@ type scopeFixture struct {
 func newScopeFixture(t *testing.T) scopeFixture {
 	t.Helper()
 	m := start(t, t.TempDir()+"/m", manager.Config{})
-	eventually(t, func() bool { return m.Cluster().Format >= store.FormatScopes })
+	eventually(t, func() bool { return m.Cluster() != nil })
 	f := scopeFixture{m, t, m.control(t)}
 	for _, name := range []string{"shop", "blog"} {
 		f.require(deploy(t, f.admin, stack(name, "data")))

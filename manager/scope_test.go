@@ -38,7 +38,7 @@ func deployerScope() *api.ClientScope {
 // scoped issues a certificate with a scope.
 func (r running) scoped(t *testing.T, name string, s *api.ClientScope) ca.Bundle {
 	t.Helper()
-	eventually(t, func() bool { return r.Cluster().Format >= store.FormatScopes })
+	eventually(t, func() bool { return r.Cluster() != nil })
 	key, request, err := ca.NewRequest()
 	if err != nil {
 		t.Fatal(err)

@@ -95,7 +95,7 @@ func (m *IssueScopedCertificateRequest) GetScope() *api.ClientScope {
 type RevokeCertificateRequest struct {
 	// The serial of one certificate, or a name for all of that name.
 	NameOrSerial string `protobuf:"bytes,1,opt,name=name_or_serial,json=nameOrSerial,proto3" json:"name_or_serial,omitempty"`
-	// Accept a name that no record has. Certificates of earlier releases have none.
+	// Accept a name that no record has. A migrated cluster may lack records.
 	Unlisted         bool   `protobuf:"varint,2,opt,name=unlisted,proto3" json:"unlisted,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

@@ -181,7 +181,6 @@ const (
 // Scopes issues certificates with limited rights. This is not a field of Cluster.IssueCertificate, because a manager that does not
 // know the field would issue an admin's certificate.
 type ScopesClient interface {
-	// IssueScopedCertificate requires cluster format 4.
 	IssueScopedCertificate(ctx context.Context, in *IssueScopedCertificateRequest, opts ...grpc.CallOption) (*IssueCertificateResponse, error)
 }
 
@@ -210,7 +209,6 @@ func (c *scopesClient) IssueScopedCertificate(ctx context.Context, in *IssueScop
 // Scopes issues certificates with limited rights. This is not a field of Cluster.IssueCertificate, because a manager that does not
 // know the field would issue an admin's certificate.
 type ScopesServer interface {
-	// IssueScopedCertificate requires cluster format 4.
 	IssueScopedCertificate(context.Context, *IssueScopedCertificateRequest) (*IssueCertificateResponse, error)
 	mustEmbedUnimplementedScopesServer()
 }

@@ -415,19 +415,17 @@ type Upkeep struct {
 	BackupEvery *types.Duration `protobuf:"bytes,3,opt,name=backup_every,json=backupEvery,proto3" json:"backup_every,omitempty"`
 	// Not set before the first one.
 	LastBackup *types.Timestamp `protobuf:"bytes,4,opt,name=last_backup,json=lastBackup,proto3" json:"last_backup,omitempty"`
-	// Not set by managers of release 0.3.0.
-	Clock *ClockState `protobuf:"bytes,5,opt,name=clock,proto3" json:"clock,omitempty"`
-	// Key ID of the CA that has signed the certificate in use, in hexadecimal. Not set by managers of release 0.3.0.
+	Clock      *ClockState      `protobuf:"bytes,5,opt,name=clock,proto3" json:"clock,omitempty"`
+	// Key ID of the CA that has signed the certificate in use, in hexadecimal.
 	CertificateIssuer string `protobuf:"bytes,6,opt,name=certificate_issuer,json=certificateIssuer,proto3" json:"certificate_issuer,omitempty"`
 	// Why the scheduled backups of the manager fail at present. Empty if no failure is known.
-	BackupError string `protobuf:"bytes,7,opt,name=backup_error,json=backupError,proto3" json:"backup_error,omitempty"`
-	// Not set by managers of release 0.5.0 and earlier.
-	Disk *DiskState `protobuf:"bytes,8,opt,name=disk,proto3" json:"disk,omitempty"`
+	BackupError string     `protobuf:"bytes,7,opt,name=backup_error,json=backupError,proto3" json:"backup_error,omitempty"`
+	Disk        *DiskState `protobuf:"bytes,8,opt,name=disk,proto3" json:"disk,omitempty"`
 	// The newest version of the cluster object for which the manager has confirmed that it starts without an unlock key. It is 0 if the
-	// manager needs a key. Not set by managers of release 0.5.0 and earlier.
+	// manager needs a key.
 	UnlockedVersion uint64 `protobuf:"varint,9,opt,name=unlocked_version,json=unlockedVersion,proto3" json:"unlocked_version,omitempty"`
 	// The manager has not applied committed changes for some seconds, for example because its disk hangs. It sends its clients to other
-	// managers meanwhile. Not set by managers of release 0.6.0 and earlier.
+	// managers meanwhile.
 	Behind           bool   `protobuf:"varint,10,opt,name=behind,proto3" json:"behind,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -537,9 +535,9 @@ type DiskState struct {
 	// For the next snapshot, and a reserve for the Raft log.
 	NeededBytes uint64 `protobuf:"varint,2,opt,name=needed_bytes,json=neededBytes,proto3" json:"needed_bytes,omitempty"`
 	// What the manager can write beyond free_bytes, because the file system reserves it for root. It is set only while free_bytes is below
-	// needed_bytes, and not by release 0.6.0.
+	// needed_bytes.
 	RootBytes uint64 `protobuf:"varint,3,opt,name=root_bytes,json=rootBytes,proto3" json:"root_bytes,omitempty"`
-	// The file system has too few free inodes, so it counts as full. Not set by release 0.6.0.
+	// The file system has too few free inodes, so it counts as full.
 	LacksInodes      bool   `protobuf:"varint,4,opt,name=lacks_inodes,json=lacksInodes,proto3" json:"lacks_inodes,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -736,7 +734,7 @@ type StatusResponse struct {
 	// Set while nobody has retrieved the newest unlock key: "unlocked" if the managers are not locked meanwhile, and "former-key" if the key
 	// before it still unlocks them.
 	UnlockKeyPending string `protobuf:"bytes,18,opt,name=unlock_key_pending,json=unlockKeyPending,proto3" json:"unlock_key_pending,omitempty"`
-	// The use of each resource quota. The quota for all resources comes first. The list is empty before cluster format 4.
+	// The use of each resource quota. The quota for all resources comes first.
 	ResourceQuotas   []*QuotaUse `protobuf:"bytes,19,rep,name=resource_quotas,json=resourceQuotas,proto3" json:"resource_quotas,omitempty"`
 	XXX_unrecognized []byte      `json:"-"`
 }

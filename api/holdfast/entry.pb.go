@@ -66,7 +66,7 @@ type Entry struct {
 	Format uint32 `protobuf:"varint,3,opt,name=format,proto3" json:"format,omitempty"`
 	// How much is kept of earlier specs, as the leader has read it from the cluster's spec.
 	Versions *VersionLimits `protobuf:"bytes,4,opt,name=versions,proto3" json:"versions,omitempty"`
-	// Applied in order, after the transactions. They do not create a revision. Cluster format 4.
+	// Applied in order, after the transactions. They do not create a revision.
 	TimesLeft        []TimeLeft `protobuf:"bytes,5,rep,name=times_left,json=timesLeft,proto3" json:"times_left"`
 	XXX_unrecognized []byte     `json:"-"`
 }
@@ -416,7 +416,7 @@ type ObjectChange struct {
 	Removed []string `protobuf:"bytes,6,rep,name=removed,proto3" json:"removed,omitempty"`
 	// Forget the earlier versions of the object's spec, too.
 	Purge bool `protobuf:"varint,7,opt,name=purge,proto3" json:"purge,omitempty"`
-	// Keep at most this many earlier versions of the object's spec. 0 means that only the entry's limit applies. Cluster format 7.
+	// Keep at most this many earlier versions of the object's spec. 0 means that only the entry's limit applies.
 	MaxVersions      uint64 `protobuf:"varint,8,opt,name=max_versions,json=maxVersions,proto3" json:"max_versions,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

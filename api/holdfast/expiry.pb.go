@@ -29,7 +29,7 @@ type RenewRequest struct {
 	// ID of the resource. The call fails with NotFound if the resource has expired or was removed.
 	ID string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The resource is renewed only if these hold. Otherwise the call fails with Aborted. Each must name an object by its ID, and
-	// test its version or that it exists. At most 512. Managers that cannot read cluster format 4 ignore them.
+	// test its version or that it exists. At most 512.
 	Preconditions    []*Precondition `protobuf:"bytes,2,rep,name=preconditions,proto3" json:"preconditions,omitempty"`
 	XXX_unrecognized []byte          `json:"-"`
 }

@@ -659,8 +659,7 @@ type ListRequest struct {
 	Specs bool `protobuf:"varint,9,opt,name=specs,proto3" json:"specs,omitempty"`
 	// Leave out the objects that come before this name, ignoring case. It requires SORT_NAME.
 	StartName string `protobuf:"bytes,10,opt,name=start_name,json=startName,proto3" json:"start_name,omitempty"`
-	// Leave out this name and the objects that come after it, ignoring case. It requires SORT_NAME. Managers that cannot read
-	// cluster format 4 ignore it.
+	// Leave out this name and the objects that come after it, ignoring case. It requires SORT_NAME.
 	EndName string `protobuf:"bytes,11,opt,name=end_name,json=endName,proto3" json:"end_name,omitempty"`
 	// The caller does not need the number of objects after the page, so the manager can stop at the end of the page. The field remaining of
 	// the reply is then only a lower bound, which is 0 exactly on the last page. It has no effect with count_only, and in Scan.
@@ -2045,7 +2044,7 @@ type Precondition struct {
 	// The kind of resource that the name belongs to.
 	ResourceKind string `protobuf:"bytes,6,opt,name=resource_kind,json=resourceKind,proto3" json:"resource_kind,omitempty"`
 	// The object that the ID names must also have been created since the last restore or force-new-cluster. A fence of a session sets this,
-	// because the session may have made writes that are lost. Managers that cannot read cluster format 5 ignore it.
+	// because the session may have made writes that are lost.
 	SameIncarnation  bool   `protobuf:"varint,8,opt,name=same_incarnation,json=sameIncarnation,proto3" json:"same_incarnation,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }
@@ -2178,7 +2177,6 @@ type Unchanged struct {
 	Selector Selector `protobuf:"bytes,1,opt,name=selector,proto3" json:"selector"`
 	Since    uint64   `protobuf:"varint,2,opt,name=since,proto3" json:"since,omitempty"`
 	// Protect only the names from start_name up to, but not including, end_name, ignoring case. An empty name is no bound.
-	// Managers that cannot read cluster format 4 ignore both, and protect the whole list.
 	StartName        string `protobuf:"bytes,3,opt,name=start_name,json=startName,proto3" json:"start_name,omitempty"`
 	EndName          string `protobuf:"bytes,4,opt,name=end_name,json=endName,proto3" json:"end_name,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
@@ -2502,7 +2500,7 @@ func (m *Rotate) GetData() []byte {
 
 // Put creates a resource, or replaces the labels, the payload, the status, the time to live and the session of the one with its kind and
 // name. It keeps the stored owner and finalizers, unless it has some. It refuses a resource that is being deleted. It must be the only
-// operation of its transaction. Managers that cannot read cluster format 7 refuse it.
+// operation of its transaction.
 type Put struct {
 	// Its ID and its meta are ignored.
 	Resource *api.Resource `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`

@@ -137,7 +137,6 @@ const (
 // Homes is about the nodes that have the local volumes of slots.
 type HomesClient interface {
 	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
-	// It needs cluster format 4.
 	ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error)
 }
 
@@ -166,7 +165,6 @@ func (c *homesClient) ChooseHome(ctx context.Context, in *ChooseHomeRequest, opt
 // Homes is about the nodes that have the local volumes of slots.
 type HomesServer interface {
 	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
-	// It needs cluster format 4.
 	ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error)
 	mustEmbedUnimplementedHomesServer()
 }

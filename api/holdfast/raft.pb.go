@@ -48,7 +48,7 @@ type Batch struct {
 	ClusterFormat uint32 `protobuf:"varint,12,opt,name=cluster_format,json=clusterFormat,proto3" json:"cluster_format,omitempty"`
 	// Version of the sender's build.
 	Version string `protobuf:"bytes,13,opt,name=version,proto3" json:"version,omitempty"`
-	// The sender's incarnation of the cluster; 0 if it has no state yet, or is of an earlier release.
+	// The sender's incarnation of the cluster; 0 if it has no state yet.
 	Incarnation uint64 `protobuf:"varint,14,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// The sender's. It is in about one batch a second.
 	Upkeep           *Upkeep `protobuf:"bytes,15,opt,name=upkeep,proto3" json:"upkeep,omitempty"`

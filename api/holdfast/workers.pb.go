@@ -150,7 +150,7 @@ type NodeReport struct {
 	Description *api.NodeDescription `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	// The IP address that the worker's connection comes from.
 	Addr string `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
-	// The heartbeat period that the worker was told. Managers of earlier releases leave it out.
+	// The heartbeat period that the worker was told.
 	Period           *types.Duration `protobuf:"bytes,4,opt,name=period,proto3" json:"period,omitempty"`
 	XXX_unrecognized []byte          `json:"-"`
 }

@@ -12,7 +12,6 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/terminal/cli"
 	"holdfast/test/managertest"
 )
@@ -70,7 +69,7 @@ func TestResourceWaitMissesNothingWhileDisconnected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := managertest.NewInFormat(t, clusterformat.Newest)
+				m := managertest.New(t)
 				ctl := func(dial dialFunc, line string) error {
 					streams := cli.Streams{In: strings.NewReader(manifest), Out: t.Output(), Err: t.Output()}
 					environ := []string{"CTL_SOCKET=unix:///nonexistent/m"}

@@ -59,9 +59,7 @@ func (p *program) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(suggestions().FlagError)
 	root.CompletionOptions.HiddenDefaultCmd = true // packages install its output
 	root.Version = versionText()
-	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
-		return fromEnvironment(cmd, args)
-	}
+	root.PersistentPreRunE = fromEnvironment
 	root.AddCommand(p.initCommand(), p.joinCommand(), p.serveCommand("run"), p.devCommand(), p.followCommand(), p.inspectCommand(),
 		p.exportCommand(), p.restoreCommand(), p.forceCommand(), p.reinstateCommand(), p.verifyCommand(), p.migrateCommand(),
 		p.takeOverCommand(), p.handBackCommand(), p.versionCommand())

@@ -42,7 +42,7 @@ func layers() []layer {
 		{"Services and duties", []string{
 			"manager/caapi", "manager/clusterapi", "manager/controlapi", "manager/objectapi", "manager/stackapi", "manager/support",
 			"manager/watchapi", "manager/writeapi", "manager/controllers", "manager/leader", "manager/internal/expiry",
-			"manager/internal/httpapi", "manager/internal/journal",
+			"manager/internal/httpapi", "manager/internal/journal", "manager/internal/upgrade",
 		}},
 		{"Rules", []string{
 			"manager/rules", "manager/internal/rules", "manager/allocator", "manager/query", "manager/internal/auth", "manager/call",

@@ -6,7 +6,7 @@ import (
 )
 
 // number is the version of this source tree. Between two releases, it is that of the next one, with "-dev".
-const number = "0.8.0-dev"
+const number = "0.9.0-dev"
 
 // commit is set by the linker in installed programs, which are built without Go's own record of the checkout.
 var commit string //nolint:gochecknoglobals // the linker sets only variables

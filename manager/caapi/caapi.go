@@ -140,6 +140,7 @@ func (s *Server) IssueNodeCertificate(ctx context.Context, r *api.IssueNodeCerti
 		isEngine := r.Token != "" && r.NodeID == "" || store.Nodes.Get(tx, owner.Name).GetManagerEngine() != nil
 		resp.NodeID = owner.Name
 		if owner.Role == ca.Manager && !isEngine {
+			tx.PrecedeUpgrade() // the upgrade may need this manager for its quorum
 			resp.Certificate = chain
 			if store.Nodes.Get(tx, owner.Name) == nil {
 				return nil // the node comes with the member
@@ -186,7 +187,7 @@ func ownerOf(tx *store.Tx, c *api.Cluster, caller call.Caller, r *api.IssueNodeC
 	switch {
 	case ca.SameToken(tokens.Manager, r.Token) && r.NodeID == "": // a Docker Engine
 		owner.Name, owner.Role = tx.NewID(), ca.Manager
-		return owner, rules.NeedsManagerEngines(tx)
+		return owner, nil
 	case ca.SameToken(tokens.Manager, r.Token):
 		owner.Name, owner.Role = r.NodeID, ca.Manager
 		if !id.Valid(r.NodeID) {

@@ -32,7 +32,7 @@ type Caller struct {
 	ca.Identity        // empty without a certificate
 	Addr        string // IP address; empty for a local user
 
-	// Proof is empty without a certificate, and if a manager of an earlier release forwards the call.
+	// Proof is empty without a certificate.
 	Proof ca.Proof
 
 	docker   bool        // the caller uses Docker's API

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -343,11 +342,8 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 		IsRetry: wire.Incoming(ctx, wire.Retry) == "true",
 		Done:    func(revision uint64) { e.Revision = revision },
 	}
-	if r.KnownFormat, err = wire.IncomingFormat(ctx); err != nil {
+	if err := i.readFormat(ctx, e.Method, &r); err != nil {
 		return nil, err
-	}
-	if r.KnownFormat == wire.NoFormat { // whoever calls a service of Holdfast's own is no client of SwarmKit's
-		r.KnownFormat, r.FromSwarmKit = wire.FormatWithoutHeader, strings.HasPrefix(e.Method, "/docker.swarmkit.v1.")
 	}
 	if e.Caller.docker {
 		r.Origin = holdfast.Origin_ORIGIN_DOCKER

@@ -45,10 +45,7 @@ func (s *Scopes) IssueScopedCertificate(
 	if err != nil {
 		return nil, err
 	}
-	sign := func(tx *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
-		if err := tx.Needs(store.FormatScopes, "certificates with a scope"); err != nil {
-			return nil, err
-		}
+	sign := func(_ *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
 		return certificates.Signer(c).IssueScoped(r.CSR, r.Name, c.ID, encoded, valid)
 	}
 	return s.cfg.issue(ctx, &holdfast.IssueCertificateRequest{Name: r.Name, TTL: r.TTL}, sign)
@@ -94,10 +91,6 @@ func within(caller call.Caller, now time.Time, ttl time.Duration) (valid ca.Peri
 	switch own := caller.Proof.Expires; {
 	case caller.Role != ca.Admin:
 		return valid, "", nil
-	case own.IsZero():
-		return valid, "", errkind.New(errkind.Refused,
-			"the call was forwarded by a manager of an earlier release, which does not report when the caller's certificate expires").
-			WithHint("connect to the leader, or to a manager that has been upgraded")
 	case own.Before(valid.Until):
 		valid.Until = own
 	}

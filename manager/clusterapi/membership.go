@@ -7,7 +7,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -34,9 +33,6 @@ type Membership struct {
 
 // NewMembership returns the RaftMembership service.
 func NewMembership(cfg Config) *Membership {
-	if cfg.Clock == nil { // earlier releases did not need it
-		cfg.Clock = time.Now
-	}
 	return &Membership{cfg: cfg}
 }
 
@@ -126,6 +122,7 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 		return peer, err
 	}
 	_, err = m.cfg.Store.Update(ctx, func(tx *store.Tx) error {
+		tx.PrecedeUpgrade()                                                            // the member is added already
 		if err := rules.RemoveFormerManagers(tx, r.Hostname, r.Replaces); err != nil { // otherwise two nodes would have the same name
 			return err
 		}
@@ -135,7 +132,7 @@ func (m *Membership) add(ctx context.Context, nodeID string, r *api.JoinRequest)
 }
 
 // certify returns a certificate that records a new manager's key. The one that the manager has was issued before there was a node to keep
-// it in. A manager of an earlier release sends no request, and has its key recorded once it runs.
+// it in. Without a request, the key is recorded once the manager runs.
 func (m *Membership) certify(nodeID string, request []byte) (api.Certificate, error) {
 	if len(request) == 0 {
 		return api.Certificate{}, nil

@@ -49,15 +49,7 @@ func (s *Server) UpdateService(ctx context.Context, req *api.UpdateServiceReques
 		if err := who.CheckInStack(tx, store.Services.AnyTable, req.ServiceID); err != nil {
 			return nil, err
 		}
-		if !req.ClearLegacyDefaults {
-			return changeSpec(tx, req)
-		}
-		if changesSpec := req.Spec != nil || req.Rollback != api.UpdateServiceRequest_NONE; changesSpec {
-			if _, err := changeSpec(tx, req); err != nil {
-				return nil, err
-			}
-		}
-		return rules.ClearLegacyDefaults(tx, req.ServiceID)
+		return changeSpec(tx, req)
 	})
 	if err != nil {
 		return nil, err

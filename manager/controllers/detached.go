@@ -19,9 +19,9 @@ type detached struct {
 
 // remove deletes the tasks, and returns the time until it must look again, or 0.
 func (d *detached) remove(
-	ctx context.Context, s Store, c leader.Changes, u *unstored, now time.Time, clockDistrusted bool,
+	ctx context.Context, s Store, c leader.Changes, now time.Time, clockDistrusted bool,
 ) (pause time.Duration, err error) {
-	tasks := d.observe(s.Root(), c, u)
+	tasks := d.observe(s.Root(), c)
 	for id, at := range d.orphanedAt {
 		if wait := at.Sub(now); wait > 0 {
 			pause = sooner(pause, wait)
@@ -34,7 +34,7 @@ func (d *detached) remove(
 		if t == nil || t.ServiceID != "" || t.Spec.GetAttachment() == nil {
 			return false
 		}
-		at, down := orphanedAt(u.withSince(store.Nodes.Get(tx, t.NodeID)))
+		at, down := orphanedAt(withSince(store.Nodes.Get(tx, t.NodeID)))
 		return task.Ended(t) || down && !clockDistrusted && !now.Before(at)
 	}
 	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !isDetached(s.Root(), t) })
@@ -52,9 +52,9 @@ func (d *detached) remove(
 }
 
 // observe notes the nodes that are down, and returns the tasks that may have ended.
-func (d *detached) observe(tx store.ReadTx, c leader.Changes, u *unstored) (tasks []*api.Task) {
+func (d *detached) observe(tx store.ReadTx, c leader.Changes) (tasks []*api.Task) {
 	note := func(nodeID string) {
-		if at, down := orphanedAt(u.withSince(store.Nodes.Get(tx, nodeID))); down {
+		if at, down := orphanedAt(withSince(store.Nodes.Get(tx, nodeID))); down {
 			d.orphanedAt[nodeID] = at
 		}
 	}

@@ -213,7 +213,7 @@ func TestEndpointOfALiveTaskIsNotGivenOut(t *testing.T) {
 	for name, giveUp := range map[string]func(w *world, web string){
 		"updated": func(w *world, web string) { w.edit(web, attachedTo(), publishes()) },
 		"removed": (*world).remove,
-		"started in format 1": func(w *world, web string) {
+		"assigned by another scheduler": func(w *world, web string) {
 			w.update(func(tx *store.Tx) error {
 				old := w.tasks(web)[0].Copy()
 				old.AssignedAt = nil

@@ -187,7 +187,7 @@ func restartDelays(tx store.ReadTx, t *api.Task) (first, longest time.Duration) 
 	if err != nil { // it has none
 		first = servicespec.DefaultRestartDelay
 	}
-	spec := servicespec.SpecInEffect(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
+	spec := store.Services.Get(tx, t.ServiceID).GetSpec()
 	longest, _ = types.DurationFromProto(spec.RestartMaxDelay) // 0 if it has none
 	return first, max(first, longest)
 }

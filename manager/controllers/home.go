@@ -23,14 +23,11 @@ func (s *Server) ChooseHome(ctx context.Context, r *holdfast.ChooseHomeRequest) 
 	}
 	reply := &holdfast.ChooseHomeResponse{}
 	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
-		if err := tx.Needs(store.FormatLeftData, "decisions about homes"); err != nil {
-			return err
-		}
 		service := store.Services.Get(tx, r.ServiceID).Copy()
 		if service == nil {
 			return errcode.NotFound.New().On(store.Services.Noun(), r.ServiceID)
 		}
-		v, err := newView(tx, newUnstored())
+		v, err := newView(tx)
 		if err != nil {
 			return err
 		}

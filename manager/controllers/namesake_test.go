@@ -1,7 +1,6 @@
 package controllers_test
 
 import (
-	"cmp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,19 +19,16 @@ import (
 func TestSlotOnANamesakeIsReported(t *testing.T) {
 	for name, c := range map[string]struct {
 		sticky, removed, moved bool
-		format                 uint32
 		note                   string
 	}{
 		"sticky":               {sticky: true, note: "may have an empty disk"},
 		"its home was removed": {sticky: true, removed: true, note: "may have an empty disk"},
 		"a local volume":       {note: "may have an empty disk"},
 		"it is sent back":      {moved: true, note: "may have an empty disk"},
-		"format 4":             {sticky: true, format: store.FormatLeftData, note: "has left its data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, "a")
-				w.setFormat(cmp.Or(c.format, store.Format))
 				w.service("db", func(s *api.ServiceSpec) {
 					s.Sticky, s.Task.GetContainer().Mounts = c.sticky, []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
 				})
@@ -49,9 +45,7 @@ func TestSlotOnANamesakeIsReported(t *testing.T) {
 				w.end("db", "new") // the report outlasts the task
 				w.settleFor(5 * time.Minute)
 				w.wantDoubt(c.note)
-				if c.format == 0 {
-					w.chooseHome(true, new(errkind.Refused))
-				}
+				w.chooseHome(true, new(errkind.Refused))
 				w.chooseHome(false, nil)
 				w.settleFor(time.Minute)
 				if left := store.Services.Get(w.store.Root(), "db").LeftData; len(left) > 0 {
@@ -60,15 +54,6 @@ func TestSlotOnANamesakeIsReported(t *testing.T) {
 			})
 		})
 	}
-}
-
-func (w *world) setFormat(format uint32) {
-	w.update(func(tx *store.Tx) error {
-		c := store.ClusterOf(tx).Copy()
-		c.Format = format
-		_, err := store.Clusters.Update(tx, c)
-		return err
-	})
 }
 
 func (w *world) settleFor(d time.Duration) {

@@ -52,7 +52,7 @@ func (p *plan) take(n int) (steps []step) {
 
 // validSteps returns the steps whose premises still hold in a transaction that has changed nothing yet.
 func validSteps(tx *store.Tx, steps []step) (valid []step, err error) {
-	now, err := newView(tx, newUnstored())
+	now, err := newView(tx)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func (s *Server) Rebalance(ctx context.Context, r *holdfast.RebalanceRequest) (*
 	reply := &holdfast.RebalanceResponse{}
 	result, err := s.Store.Update(ctx, func(tx *store.Tx) error {
 		reply.Services = nil
-		v, err := newView(tx, newUnstored())
+		v, err := newView(tx)
 		if err != nil {
 			return err
 		}

@@ -37,7 +37,6 @@ type Services struct {
 	agenda   *agenda
 	plans    map[string]*plan // results that are not written completely, by service
 	backlog  backlog
-	unstored *unstored
 	detached detached
 	nodes    *nodecache.Cache
 }
@@ -63,12 +62,11 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 		return 0, nil
 	}
 	if s.agenda == nil {
-		s.since, s.agenda, s.plans, s.unstored = now, newAgenda(), map[string]*plan{}, newUnstored()
+		s.since, s.agenda, s.plans = now, newAgenda(), map[string]*plan{}
 		s.detached = detached{orphanedAt: map[string]time.Time{}}
 		s.nodes = &nodecache.Cache{}
 		c.All = true
 	}
-	s.unstored.observe(tx, c, now)
 	s.agenda.observe(tx, c, now)
 	distrusted := s.Distrusts != nil && s.Distrusts(now)
 	if err := s.reconcile(tx, now, distrusted); err != nil {
@@ -78,7 +76,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 		clear(s.plans) // the next run is a full pass
 		return 0, err
 	}
-	pause, err := s.detached.remove(ctx, s.Store, c, s.unstored, now, distrusted)
+	pause, err := s.detached.remove(ctx, s.Store, c, now, distrusted)
 	if err != nil {
 		return 0, err
 	}
@@ -90,7 +88,7 @@ func (s *Services) Run(ctx context.Context, c leader.Changes) (time.Duration, er
 
 // reconcile makes plans for the services whose turn it is.
 func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) error {
-	v, err := newView(tx, s.unstored)
+	v, err := newView(tx)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/manager/controllers"
 	"holdfast/manager/leader"
@@ -94,27 +93,6 @@ func TestLargeServicesTakeTurns(t *testing.T) {
 			if n := len(w.tasks(id)); n != each || again > 0 {
 				t.Errorf("in the end, service %s has %d tasks, and it runs again after %v", id, n, again)
 			}
-		}
-	})
-}
-
-// Before cluster format 3, such a secret can only have been stored by an earlier version.
-func TestSecretDriverHoldsTheTaskBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, "a")
-		w.update(func(tx *store.Tx) error {
-			spec := api.SecretSpec{Annotations: api.Annotations{Name: "key"}, Driver: &api.Driver{Name: "vault"}}
-			c := store.Clusters.Get(tx, "c").Copy()
-			c.Format = store.FormatSlots
-			if _, err := store.Clusters.Update(tx, c); err != nil {
-				return err
-			}
-			_, err := store.Secrets.Create(tx, &api.Secret{ID: "key", Spec: spec})
-			return err
-		})
-		w.service("web", func(s *api.ServiceSpec) { s.Task.GetContainer().Secrets = []*api.SecretReference{{SecretID: "key"}} })
-		if why := w.why("web"); why != "secret key has a driver, and secret drivers need cluster format 3; upgrade all managers" {
-			t.Errorf("it waits because of %q", why)
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
@@ -23,22 +22,19 @@ import (
 // share.
 type view struct {
 	placement.Managers
-	tx       store.ReadTx
-	cluster  *api.Cluster // may be nil
-	format   uint32
-	unstored *unstored
-	balance  *placement.Balance
-	decoded  *nodecache.Cache // may be nil
+	tx      store.ReadTx
+	balance *placement.Balance
+	decoded *nodecache.Cache // may be nil
 
 	nodes        map[string]*api.Node
 	workers      []*api.Node
 	dependencies map[string]reconcile.Unmet // by the text of the dependency
 }
 
-func newView(tx store.ReadTx, u *unstored) (*view, error) {
+func newView(tx store.ReadTx) (*view, error) {
 	managers, err := placement.ManagersOf(tx)
 	return &view{
-		Managers: managers, tx: tx, cluster: store.ClusterOf(tx), format: store.FormatOf(tx), unstored: u, balance: placement.NewBalance(tx),
+		Managers: managers, tx: tx, balance: placement.NewBalance(tx),
 		nodes: map[string]*api.Node{}, dependencies: map[string]reconcile.Unmet{},
 	}, err
 }
@@ -47,21 +43,14 @@ func newView(tx store.ReadTx, u *unstored) (*view, error) {
 func (v *view) input(id string, now time.Time) reconcile.Input {
 	in := reconcile.Input{
 		Service: store.Services.Get(v.tx, id), Tasks: placement.ServiceTasks(v.tx, id),
-		Cluster: v, Balancer: v.balance, Format: v.format, Now: now,
+		Cluster: v, Balancer: v.balance, Now: now,
 	}
 	if in.Service != nil {
-		in.LegacyDefaults = servicespec.HasLegacyDefaults(v.cluster, in.Service)
-		in.FirstHomeWins = servicespec.FirstHomeWins(v.cluster, in.Service)
 		in.Dependency = v.unmet(in.Service)
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)
 		}
 		in.Namesakes = append(in.Namesakes, v.formerUsers(in.Service, in.Tasks)...)
-	}
-	if v.format < store.FormatSlots {
-		v.unstored.complete(&in)
-	} else {
-		in.Remembered = v.unstored.slots
 	}
 	return in
 }
@@ -108,7 +97,7 @@ func (v *view) unmet(s *api.Service) (all reconcile.Unmet) {
 func (v *view) Node(id string) *api.Node {
 	n, known := v.nodes[id]
 	if !known {
-		n = v.unstored.withSince(v.decoded.Get(v.tx, id))
+		n = withSince(v.decoded.Get(v.tx, id))
 		v.nodes[id] = n
 	}
 	return n
@@ -120,7 +109,7 @@ func (v *view) Workers() []*api.Node {
 		v.workers = []*api.Node{}
 		for _, n := range v.decoded.All(v.tx) {
 			if kinds.IsWorker(n) {
-				v.nodes[n.ID] = v.unstored.withSince(n)
+				v.nodes[n.ID] = withSince(n)
 				v.workers = append(v.workers, v.nodes[n.ID])
 			}
 		}
@@ -128,26 +117,23 @@ func (v *view) Workers() []*api.Node {
 	return v.workers
 }
 
+// withSince returns a node with Status.Since. A node whose state has never changed may lack it, and then its last change counts.
+func withSince(n *api.Node) *api.Node {
+	if n == nil || n.Status.Since != nil {
+		return n
+	}
+	with := *n
+	with.Status.Since = n.Meta.UpdatedAt
+	return &with
+}
+
 // MaxSlots implements reconcile.Cluster.
 func (v *view) MaxSlots(s *api.Service) uint64 { return quota.Slots(v.tx, s) }
 
 // Unsupported implements reconcile.Cluster.
 func (v *view) Unsupported(s *api.Service) string {
-	c := s.Spec.Task.GetContainer()
-	if c == nil {
+	if s.Spec.Task.GetContainer() == nil {
 		return "Docker Engines run only containers"
-	}
-	if v.format >= store.FormatPlugins {
-		return ""
-	}
-	const remedy = " need cluster format 3; upgrade all managers"
-	if len(task.ClusterMounts(&s.Spec.Task)) > 0 {
-		return "cluster volumes" + remedy
-	}
-	for _, ref := range c.Secrets {
-		if secret := store.Secrets.Get(v.tx, ref.GetSecretID()); secret != nil && secret.Spec.Driver.GetName() != "" {
-			return fmt.Sprintf("secret %s has a driver, and secret drivers%s", secret.Spec.Annotations.Name, remedy)
-		}
 	}
 	return ""
 }

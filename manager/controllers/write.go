@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/task"
@@ -38,42 +37,35 @@ func writeInParts[T any](ctx context.Context, s Store, items []T, write func(*st
 }
 
 func writeBatch(ctx context.Context, s Store, steps []step) error {
-	var rest *unstored // counts only if the transaction is committed
 	_, err := s.Update(ctx, func(tx *store.Tx) error {
-		rest = newUnstored()
 		valid, err := validSteps(tx, steps)
 		if err != nil {
 			return err
 		}
 		for _, s := range valid {
-			if err := s.apply(tx, rest); err != nil {
+			if err := s.apply(tx); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if err == nil {
-		kept := steps[0].plan.view.unstored
-		maps.Copy(kept.slots, rest.slots)
-		maps.Copy(kept.updates, rest.updates)
-	}
 	return err
 }
 
-// apply makes the changes of a step. What the cluster's format cannot store goes to rest.
-func (s step) apply(tx *store.Tx, rest *unstored) error {
+// apply makes the changes of a step.
+func (s step) apply(tx *store.Tx) error {
 	if s.service != nil {
-		return s.plan.writeService(tx, *s.service, rest)
+		return s.plan.writeService(tx, *s.service)
 	}
 	for _, c := range s.slot.Tasks {
-		if err := s.plan.writeTask(tx, c, rest); err != nil {
+		if err := writeTask(tx, c); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *plan) writeTask(tx *store.Tx, c reconcile.TaskChange, rest *unstored) error {
+func writeTask(tx *store.Tx, c reconcile.TaskChange) error {
 	if c.New == nil {
 		_, err := store.Tasks.Delete(tx, c.Old.ID)
 		return err
@@ -82,29 +74,16 @@ func (p *plan) writeTask(tx *store.Tx, c reconcile.TaskChange, rest *unstored) e
 	if c.Old == nil {
 		write = store.Tasks.Create
 	}
-	slot := t.SlotState
-	if c.Old != nil && task.Wanted(c.Old) && slot.GetStopRequestedAt() != nil {
-		slot = slot.Copy()
-		slot.StopRequestedAt = store.Timestamp(tx.Now()) // the grace period begins now, however old the plan is
+	if c.Old != nil && task.Wanted(c.Old) && t.SlotState.GetStopRequestedAt() != nil {
+		t.SlotState = t.SlotState.Copy()
+		t.SlotState.StopRequestedAt = store.Timestamp(tx.Now()) // the grace period begins now, however old the plan is
 	}
-	t.SlotState = slot
-	if p.view.format < store.FormatSlots {
-		t.SlotState = nil
-	}
-	stored, err := write(tx, &t)
-	if err == nil && t.SlotState == nil {
-		rest.slots[stored.ID] = slot
-	}
+	_, err := write(tx, &t)
 	return err
 }
 
-func (p *plan) writeService(tx *store.Tx, s api.Service, rest *unstored) error {
-	status := s.UpdateStatus
-	s.UpdateStatus = status.Copy()
-	if p.view.format < store.FormatSlots && status != nil {
-		rest.updates[s.ID], s.UpdateStatus.Progress = status, nil
-		p.again = true // the store may see no change, and then reports none
-	}
+func (p *plan) writeService(tx *store.Tx, s api.Service) error {
+	s.UpdateStatus = s.UpdateStatus.Copy()
 	if p.RollBack != "" {
 		back, err := rules.RollbackFailedUpdate(tx, s.ID, &s.Meta.Version, p.RollBack)
 		if err != nil { // such as for a secret that was removed

@@ -19,7 +19,7 @@ const maxReportGap = time.Second
 // for a program that has done its work. The two differ only in how long the task was STARTING.
 func noteFailedHealthCheck(tx *store.Tx, old, t *api.Task) {
 	least, hasCheck := task.UnhealthyAfter(&t.Spec)
-	if !hasCheck || t.JobIteration != nil || store.FormatOf(tx) < store.FormatEarlyExits {
+	if !hasCheck || t.JobIteration != nil {
 		return
 	}
 	// Both times are the engine's, so a delayed report does not matter.
@@ -30,6 +30,6 @@ func noteFailedHealthCheck(tx *store.Tx, old, t *api.Task) {
 	}
 	neverHealthy := task.Complete(t) && t.StartedLate && (wasStarting || inOldState < maxReportGap)
 	if neverHealthy && !rules.IsAwaitedAsComplete(tx, t.ServiceAnnotations.Name) {
-		taskreason.StoppedByHealthCheck().Set(&t.Status, store.FormatOf(tx))
+		taskreason.StoppedByHealthCheck().Set(&t.Status)
 	}
 }

@@ -1,7 +1,6 @@
 package dispatcher
 
 import (
-	"cmp"
 	"errors"
 	"strings"
 	"testing"
@@ -25,7 +24,6 @@ func TestFailedHealthCheckIsNoted(t *testing.T) {
 		startingFor time.Duration
 		then        reports
 		runsFor     time.Duration
-		format      uint32
 		isJob       bool
 		isAwaited   bool
 		want        bool
@@ -38,7 +36,6 @@ func TestFailedHealthCheckIsNoted(t *testing.T) {
 		"health check is disabled": {check: &api.HealthConfig{Test: []string{"NONE"}}, startingFor: time.Hour, then: reports{complete}},
 		"job":                      {check: check, startingFor: time.Hour, then: reports{complete}, isJob: true},
 		"awaited as complete":      {check: check, startingFor: time.Hour, then: reports{complete}, isAwaited: true},
-		"format 4":                 {check: check, startingFor: time.Hour, then: reports{complete}, format: store.FormatEarlyExits - 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, began := storetest.New(t), time.Unix(1e9, 0)
@@ -60,7 +57,7 @@ func TestFailedHealthCheckIsNoted(t *testing.T) {
 				other.Spec.DependsOn[0].Condition = api.Dependency_COMPLETE
 			}
 			update(func(tx *store.Tx) error {
-				_, clusterErr := store.Clusters.Create(tx, &api.Cluster{Format: cmp.Or(c.format, store.Format)})
+				_, clusterErr := store.Clusters.Create(tx, &api.Cluster{Format: store.Format})
 				_, serviceErr := store.Services.Create(tx, other)
 				_, taskErr := store.Tasks.Create(tx, one)
 				return errors.Join(clusterErr, serviceErr, taskErr)

@@ -57,7 +57,7 @@ func (s *Server) Heartbeat(ctx context.Context, r *api.HeartbeatRequest) (*api.H
 }
 
 // repeatBeats reports a worker's last heartbeat again, until the next one is due, if the leader might expect that one too early: the
-// report of a new period may have been lost, and in format 1 a new leader knows only the period of the cluster.
+// report of a new period may have been lost.
 func (s *Server) repeatBeats() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,18 +65,13 @@ func (s *Server) repeatBeats() {
 		return
 	}
 	root := s.cfg.Store.Root()
-	c := s.cluster(root)
 	for _, own := range s.sessions {
 		b := &own.beat
 		if b.stored || time.Since(b.at) >= b.period {
 			continue
 		}
-		known := b.period <= Period(c)
-		if c.Format >= store.FormatSlots {
-			b.stored = periodOr(store.Nodes.Get(root, own.node).GetStatus().HeartbeatPeriod, 0) == b.period
-			known = b.stored
-		}
-		if !known {
+		b.stored = periodOr(store.Nodes.Get(root, own.node).GetStatus().HeartbeatPeriod, 0) == b.period
+		if !b.stored {
 			s.reports.alive(own.node, b.period)
 		}
 	}

@@ -1,7 +1,6 @@
 package dispatcher_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,10 +15,10 @@ import (
 	"holdfast/manager/state/store/storetest"
 )
 
-func (f *fixture) configure(format uint32, period time.Duration) {
+func (f *fixture) configure(period time.Duration) {
 	f.update(func(tx *store.Tx) error {
 		c := store.Clusters.Get(tx, cluster).Copy()
-		c.Format, c.Spec.Dispatcher.HeartbeatPeriod = format, types.DurationProto(period)
+		c.Spec.Dispatcher.HeartbeatPeriod = types.DurationProto(period)
 		_, err := store.Clusters.Update(tx, c)
 		return err
 	})
@@ -37,49 +36,45 @@ func (f *fixture) staysReady(d time.Duration) {
 
 // An engine learns of another period only with its next heartbeat.
 func TestPeriodChanges(t *testing.T) {
-	for name, change := range map[string]func(f *fixture, format uint32){
-		"lowered": func(f *fixture, format uint32) { f.configure(format, 5*time.Second) },
-		"lowered before an election": func(f *fixture, format uint32) {
-			f.configure(format, 5*time.Second)
+	for name, change := range map[string]func(f *fixture){
+		"lowered": func(f *fixture) { f.configure(5 * time.Second) },
+		"lowered before an election": func(f *fixture) {
+			f.configure(5 * time.Second)
 			f.elect()
 		},
-		"raised while reports are lost": func(f *fixture, format uint32) {
-			f.configure(format, 10*time.Minute)
+		"raised while reports are lost": func(f *fixture) {
+			f.configure(10 * time.Minute)
 			f.loses.Store(true)
 			f.staysReady(time.Minute)
 			f.loses.Store(false)
 			f.staysReady(8 * time.Minute)
-			f.configure(format, 5*time.Second)
+			f.configure(5 * time.Second)
 		},
 	} {
-		for _, format := range []uint32{1, store.FormatSlots} {
-			t.Run(fmt.Sprint(name, " in format ", format), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					f := newFixture(t)
-					f.configure(format, time.Minute)
-					w := f.join("n")
-					w.begin()
-					go w.beat()
-					f.staysReady(3 * time.Second)
-					since := f.node("n").Status.Since
-					change(f, format)
-					f.staysReady(3 * time.Minute)
-					if s := f.node("n").Status; !s.Since.Equal(since) || (since == nil) != (format == 1) {
-						t.Errorf("it was READY since %v, and is since %v", since, s.Since)
-					}
-					w.leave()
-					time.Sleep(18 * time.Second)
-					n := f.node("n")
-					want := api.NodeStatus{State: api.NodeStatus_DOWN, Message: n.Status.Message, Addr: n.Status.Addr}
-					if format == store.FormatSlots {
-						want.Since, want.HeartbeatPeriod = n.Meta.UpdatedAt, types.DurationProto(5*time.Second)
-					}
-					if !n.Status.Equal(&want) {
-						t.Errorf("after it has left: %v, want %v", &n.Status, &want)
-					}
-				})
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixture(t)
+				f.configure(time.Minute)
+				w := f.join("n")
+				w.begin()
+				go w.beat()
+				f.staysReady(3 * time.Second)
+				since := f.node("n").Status.Since
+				change(f)
+				f.staysReady(3 * time.Minute)
+				if s := f.node("n").Status; !s.Since.Equal(since) || since == nil {
+					t.Errorf("it was READY since %v, and is since %v", since, s.Since)
+				}
+				w.leave()
+				time.Sleep(18 * time.Second)
+				n := f.node("n")
+				want := api.NodeStatus{State: api.NodeStatus_DOWN, Message: n.Status.Message, Addr: n.Status.Addr}
+				want.Since, want.HeartbeatPeriod = n.Meta.UpdatedAt, types.DurationProto(5*time.Second)
+				if !n.Status.Equal(&want) {
+					t.Errorf("after it has left: %v, want %v", &n.Status, &want)
+				}
 			})
-		}
+		})
 	}
 }
 

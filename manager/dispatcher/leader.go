@@ -43,7 +43,7 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 	var changes []change
 	for _, n := range r.Nodes {
 		old := store.Nodes.Get(root, n.NodeID)
-		newPeriod := cluster.GetFormat() >= store.FormatSlots && !n.Period.Equal(old.GetStatus().HeartbeatPeriod)
+		newPeriod := !n.Period.Equal(old.GetStatus().HeartbeatPeriod)
 		if n.Description == nil && (old == nil || old.Status.State == api.NodeStatus_READY && !newPeriod) {
 			continue // most are only heartbeats
 		}
@@ -112,9 +112,7 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	n := old.Copy()
 	setState(tx, n, api.NodeStatus_READY, "")
 	n.Status.Awaited, n.Status.Unheard = false, false
-	if store.FormatOf(tx) >= store.FormatSlots {
-		n.Status.HeartbeatPeriod = r.Period
-	}
+	n.Status.HeartbeatPeriod = r.Period
 	if r.Description != nil {
 		n.Description, n.Status.Addr = r.Description, r.Addr
 	}
@@ -127,7 +125,7 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 
 // setState sets the state of a worker, and notes when it has changed.
 func setState(tx *store.Tx, n *api.Node, to api.NodeStatus_State, message string) {
-	if n.Status.State != to && store.FormatOf(tx) >= store.FormatSlots {
+	if n.Status.State != to {
 		n.Status.Since = store.Timestamp(tx.Now())
 	}
 	n.Status.State, n.Status.Message = to, message
@@ -178,11 +176,7 @@ func (l *Leader) Run(ctx context.Context, c leader.Changes) (again time.Duration
 	if afresh := l.liveness.interrupted(now) || c.All; afresh || len(c.Objects) > 0 {
 		l.liveness.track(root, Period(cluster), now, afresh)
 	}
-	var least time.Duration
-	if cluster.GetFormat() < store.FormatSlots { // nobody repeats a lost report of a longer period
-		least = Period(cluster)
-	}
-	gone, more := l.liveness.expire(least, now)
+	gone, more := l.liveness.expire(now)
 	if more {
 		again = checkInterval
 	}

@@ -127,16 +127,11 @@ func (l *liveness) track(tx store.ReadTx, period time.Duration, now time.Time, a
 	l.workers = workers
 }
 
-// expire forgets and returns the workers that have missed too many heartbeats, and reports whether others are left. No worker is judged by
-// a period that is shorter than least.
-func (l *liveness) expire(least time.Duration, now time.Time) (gone []string, more bool) {
+// expire forgets and returns the workers that have missed too many heartbeats, and reports whether others are left.
+func (l *liveness) expire(now time.Time) (gone []string, more bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, s := range l.workers {
-		if s.period < least {
-			s.period = least
-			l.workers[id] = s
-		}
 		if now.Sub(s.since) >= missedBeats*s.period {
 			gone = append(gone, id)
 			delete(l.workers, id)

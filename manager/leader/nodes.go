@@ -84,13 +84,33 @@ func reconciled(tx store.ReadTx, peers []holdfast.Peer, st raft.Status) (bool, e
 
 // ensureNodes updates the node objects to match the membership.
 func ensureNodes(tx *store.Tx, st raft.Status) error {
-	members := map[string]bool{}
 	for _, p := range tx.Peers() { // not those of an earlier read, which could bring back a removed node
-		members[p.NodeID] = true
 		if err := ensureNode(tx, p, st); err != nil {
 			return fmt.Errorf("node %s: %w", p.NodeID, err)
 		}
 	}
+	return dismissRemoved(tx)
+}
+
+// Dismissals is the part of Nodes that completes the removal of a member, by blocking its certificate. That cannot wait for an upgrade.
+type Dismissals struct{ Nodes }
+
+// Run implements Task.
+func (d Dismissals) Run(ctx context.Context, _ Changes) (time.Duration, error) {
+	_, err := d.Store.Update(state.WithRequest(ctx, state.Request{Caller: Caller}), func(tx *store.Tx) error {
+		tx.PrecedeUpgrade()
+		return dismissRemoved(tx)
+	})
+	return 0, err
+}
+
+// dismissRemoved updates or removes the nodes of the managers that are no longer members.
+func dismissRemoved(tx *store.Tx) error {
+	members := map[string]bool{}
+	for _, p := range tx.Peers() {
+		members[p.NodeID] = true
+	}
+
 	nodes, err := store.Nodes.FindAll(tx, store.All())
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -71,8 +70,6 @@ func (r restores) choices(tx *store.Tx) map[int]choice {
 			c.version = relink(r.tx, r.log, service)
 		case store.Services.Get(tx, service.ID) == nil:
 			c.version = revive(tx, r.log, service, chosen)
-		case way.unscaled != nil && olderclient.ExpectsScalingTakenBack(tx, store.Services.Get(tx, service.ID)):
-			c = choice{version: way.unscaled, scales: true}
 		case way.refusal != nil:
 			c = choice{refusal: way.refusal}
 		case way.unscaled != nil && way.none:

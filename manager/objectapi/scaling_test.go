@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/rules"
-	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -56,7 +55,7 @@ func (s scaledService) do(step string) {
 			_, err = rules.UpdateAsDocker(tx, s.id, &now.Meta.Version, &now.Spec)
 			return err
 		case step == "paused", step == "completed":
-			now.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: progress.UpdatePausedByUser}
+			now.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}
 			if step == "completed" {
 				now.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_COMPLETED}
 			}
@@ -77,7 +76,7 @@ func (s scaledService) do(step string) {
 	}
 }
 
-// rollBack sends a rollback. It returns the resulting image and replicas, such as "a1", and the warnings.
+// rollBack sends a rollback. It returns the resulting image and replicas, such as "a1", and the warnings about scaling.
 func (s scaledService) rollBack(ctx context.Context, number uint64) (result, warnings string) {
 	r := &holdfast.TxnRequest{Operations: []*holdfast.Operation{rollback(s.id, number)}}
 	reply, err := s.Txn(ctx, r)
@@ -86,7 +85,8 @@ func (s scaledService) rollBack(ctx context.Context, number uint64) (result, war
 	}
 	spec := reply.Objects[0].GetService().Spec
 	replicas := spec.GetReplicated().GetReplicas() + spec.GetReplicatedJob().GetTotalCompletions()
-	return fmt.Sprint(spec.Task.GetContainer().Image, replicas), strings.Join(reply.Warnings, "\n")
+	ofScaling := slices.DeleteFunc(reply.Warnings, func(w string) bool { return strings.Contains(w, "was rolled back before") })
+	return fmt.Sprint(spec.Task.GetContainer().Image, replicas), strings.Join(ofScaling, "\n")
 }
 
 func TestRollbackAfterScaling(t *testing.T) {
@@ -148,29 +148,6 @@ func TestRepeatedRollbackWarnsOfScaling(t *testing.T) {
 		again, warnings := s.rollBack(request, 0)
 		if again != first || warnings != firstWarnings || (warnings != "") != warns {
 			t.Errorf("%s: got %s and %q, and then %s and %q", steps, first, firstWarnings, again, warnings)
-		}
-	}
-}
-
-// The clients of 0.4.0 declare format 3. They cannot show the warning, so they get the result of their own release.
-func TestRollbackAfterScalingWithOlderClient(t *testing.T) {
-	for _, c := range []struct {
-		steps string
-		knows uint32
-		want  string
-	}{
-		{"b 3", 3, "b1"},
-		{"b 3 5", 3, "b3"},
-		{"b 3 docker", 3, "b1"},
-		{"3 b", 3, "a3"},
-		{"b paused 3", 3, "a3"},
-		{"b paused 3 completed", 3, "a3"},
-		{"b 3", 2, "a3"},
-		{"b 3", 4, "a3"},
-	} {
-		got, _ := newScaledService(t, c.steps).rollBack(state.WithRequest(t.Context(), state.Request{KnownFormat: c.knows}), 0)
-		if got != c.want {
-			t.Errorf("%+v: got %s", c, got)
 		}
 	}
 }

@@ -78,12 +78,9 @@ func UpdateCluster(
 		spec = new(*spec)
 		olderclient.KeepOwnClusterFields(&old.Spec, spec)
 	}
-	if old.Spec.DisableExec && !tx.CallerKnows(store.FormatExec) { // an older client must not turn exec on by dropping the field
+	if tx.CallerIsUndeclared() { // it must not turn exec on, or lift the quota, by dropping the field
 		spec = new(*spec)
-		spec.DisableExec = true
-	}
-	if !tx.CallerKnows(store.FormatQuota) {
-		spec = new(*spec)
+		olderclient.Keep(&spec.DisableExec, old.Spec.DisableExec)
 		olderclient.Keep(&spec.ResourceQuota, old.Spec.ResourceQuota)
 	}
 	if err := checkClusterSpec(spec); err != nil {
@@ -108,7 +105,7 @@ func UpdateCluster(
 		}
 	}
 	if rotation.GetForceRootRotation() {
-		if err := certificates.ForceRotation(tx, &c); err != nil {
+		if err := certificates.ForceRotation(&c); err != nil {
 			return nil, errkind.Naming(err, noun, name)
 		}
 	}
@@ -194,14 +191,7 @@ func checkNewSettings(tx *store.Tx, old, next *api.ClusterSpec) error {
 			return e
 		}
 	}
-	if err := checkFormat(tx, next); err != nil {
-		return err
-	}
-	// Earlier managers take a negative limit for a damaged spec.
-	if next.Orchestration.TaskHistoryRetentionLimit < 0 && old.Orchestration.TaskHistoryRetentionLimit >= 0 {
-		return tx.Needs(store.FormatSlots, "negative task history limits")
-	}
-	return nil
+	return checkFormat(tx, next)
 }
 
 func checkAcceptance(at string, p *api.AcceptancePolicy) error {

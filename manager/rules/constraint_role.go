@@ -21,14 +21,10 @@ func ManagerHosts(tx store.ReadTx) (map[string]bool, error) {
 	return hosts, err
 }
 
-// LacksConstraintRole reports whether a node is an engine that has had a session, and whose value of node.role is not stored yet.
-func LacksConstraintRole(n *api.Node) bool {
-	return n.ConstraintRole == "" && n.Status.Addr != "" && kinds.IsWorker(n)
-}
-
 // DecideConstraintRole stores an engine's value of node.role once, so that managers which come and go later move no tasks. It changes n.
+// The value depends on the engine's address, which is known only after its first session.
 func DecideConstraintRole(tx store.ReadTx, n *api.Node) error {
-	if !LacksConstraintRole(n) || store.FormatOf(tx) < store.FormatRoles {
+	if n.ConstraintRole != "" || n.Status.Addr == "" || !kinds.IsWorker(n) {
 		return nil
 	}
 	managers, err := ManagerHosts(tx)

@@ -56,7 +56,7 @@ func (k dataKind[T]) check(tx *store.Tx, p dataParts) error {
 		if len(*p.data) > 0 {
 			return errkind.Field("spec.data", "must be empty, because the driver provides the value")
 		}
-		return needsSecretDrivers(tx)
+		return nil
 	}
 	switch n := len(*p.data); {
 	case n == 0:

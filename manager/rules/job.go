@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/orchestration/schedule"
 	"holdfast/manager/internal/rules/jobrun"
 	"holdfast/manager/internal/rules/validate"
-	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state/store"
 )
 
@@ -36,10 +35,6 @@ func checkSchedule(tx store.ReadTx, spec *api.ServiceSpec) error {
 	}
 	if _, err := schedule.Parse(s.Cron, zone); err != nil {
 		return errkind.Field("spec.schedule.cron", "%v", err)
-	}
-	if !schedule.IsPlain(s.Cron) && store.FormatOf(tx) < store.FormatSlots {
-		return errkind.Field("spec.schedule.cron", "cannot contain weekday 7 or a time zone until all managers are upgraded").
-			WithHint("write 0 for Sunday, and use --time-zone")
 	}
 	return validate.Enum("spec.schedule.overlap", s.Overlap, api.Schedule_Overlap_name)
 }
@@ -85,8 +80,8 @@ func (from Source) changeRuns(tx *store.Tx, old, s *api.Service, forced bool) er
 // complete, such as a migration.
 func (from Source) changeWork(tx *store.Tx, old, s *api.Service) error {
 	complete := servicespec.LastJobRun(old).GetOutcome() == api.JobRun_COMPLETE
-	// A manager of format 3 takes any run with a digest for a completed one.
-	if complete || from != rotated && servicespec.LastJobRun(old) != nil && versionrecord.KeepsPromotions(tx) {
+	replacesTriedSpec := from != rotated && servicespec.LastJobRun(old) != nil && !store.Verbatim(tx)
+	if complete || replacesTriedSpec {
 		if err := recordSpecDigest(tx, old, s); err != nil {
 			return err
 		}
@@ -135,12 +130,12 @@ func runsWithSpec(s *api.Service) ([]*api.JobRun, error) {
 // recordSpecDigest notes in the last run of a job with which spec it ran, before that spec is replaced.
 func recordSpecDigest(tx *store.Tx, old, s *api.Service) (err error) {
 	run := servicespec.LastJobRun(s)
-	if store.FormatOf(tx) < store.FormatCanaries || len(run.SpecDigest) > 0 {
+	if len(run.SpecDigest) > 0 {
 		return nil
 	}
 	recorded := run.Copy()
 	recorded.SpecDigest, err = servicespec.WorkDigest(&old.Spec.Task)
-	if versionrecord.KeepsPromotions(tx) {
+	if !store.Verbatim(tx) {
 		recorded.DataDigest = servicespec.DataDigest(&old.Spec.Task)
 	}
 	jobrun.Change(s, run, recorded)

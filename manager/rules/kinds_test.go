@@ -171,10 +171,10 @@ func TestSecretAndConfigRules(t *testing.T) {
 			}
 		})
 	}
-	want(t, w.try(func(tx *store.Tx) error {
+	w.must(func(tx *store.Tx) error {
 		_, err := rules.CreateSecret(tx, &api.SecretSpec{Annotations: named("driven"), Driver: &api.Driver{Name: "vault"}})
 		return err
-	}), errkind.Refused, "") // the cluster's format is too old
+	})
 	want(t, w.try(func(tx *store.Tx) error {
 		_, err := rules.CreateSecret(tx, &api.SecretSpec{Annotations: named("x"), Driver: &api.Driver{}})
 		return err

@@ -17,9 +17,6 @@ import (
 // defaultEnginePort is where a manager engine listens unless it has joined with --listen-addr.
 const defaultEnginePort = "2377"
 
-// NeedsManagerEngines fails unless all managers know manager engines. Earlier ones would take them for members.
-func NeedsManagerEngines(tx *store.Tx) error { return tx.Needs(store.FormatSlots, "manager engines") }
-
 // checkRole refuses a change of a node's role that cannot work.
 func checkRole(tx *store.Tx, old *api.Node, spec *api.NodeSpec) error {
 	var e *errkind.Error
@@ -35,7 +32,7 @@ func checkRole(tx *store.Tx, old *api.Node, spec *api.NodeSpec) error {
 	default:
 		e = checkListenPort(tx, old, spec)
 		if e == nil {
-			return NeedsManagerEngines(tx)
+			return nil
 		}
 	}
 	e.Field = "spec.desired_role"

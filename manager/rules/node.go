@@ -98,7 +98,7 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	if kinds.IsHeld(old) && isDrained {
 		next.Status.State, next.Status.Message = api.NodeStatus_DOWN, "has not connected since the takeover"
 	}
-	if next.Status.State != old.Status.State && n.ManagerStatus == nil && store.FormatOf(tx) >= store.FormatSlots {
+	if next.Status.State != old.Status.State && n.ManagerStatus == nil {
 		next.Status.Since = store.Timestamp(tx.Now())
 	}
 	return &next

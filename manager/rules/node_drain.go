@@ -37,7 +37,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 
 // storedDrain returns the drain to store when a node's spec changes from old to spec.
 func storedDrain(tx *store.Tx, old, spec *api.NodeSpec) *api.Drain {
-	if spec.Availability != api.NodeSpec_DRAIN || store.FormatOf(tx) < store.FormatSlots || store.Verbatim(tx) {
+	if spec.Availability != api.NodeSpec_DRAIN || store.Verbatim(tx) {
 		return nil
 	}
 	goesOn, now := old.Availability == api.NodeSpec_DRAIN, store.Timestamp(tx.Now())

@@ -31,25 +31,22 @@ func TestDrain(t *testing.T) {
 	earlier, minute := &types.Timestamp{Seconds: 1}, &types.Duration{Seconds: 60}
 	active, going := api.NodeSpec{}, &api.Drain{Since: earlier, Deadline: minute}
 	for name, c := range map[string]struct {
-		format    uint32
 		old, sent api.NodeSpec
 		want      *api.Drain // without Since if it begins now
 	}{
-		"as in Swarm":            {2, active, drained(nil), &api.Drain{Deadline: &types.Duration{Seconds: 30}, Evict: true}},
-		"without limit":          {2, active, drained(&api.Drain{}), &api.Drain{}},
-		"an earlier spec":        {2, active, drained(going), &api.Drain{Deadline: minute}},
-		"left out":               {2, drained(going), drained(nil), going},
-		"sent back":              {2, drained(going), drained(going), going},
-		"a client's time":        {2, drained(going), drained(&api.Drain{Since: &types.Timestamp{}, Deadline: minute}), going},
-		"another deadline":       {2, drained(going), drained(&api.Drain{Deadline: nanos(0)}), &api.Drain{Deadline: nanos(0)}},
-		"drained in format 1":    {2, drained(nil), drained(nil), nil},
-		"activated":              {2, drained(going), api.NodeSpec{Drain: going}, nil},
-		"format 1":               {1, active, drained(nil), nil},
-		"format 1 without limit": {1, active, drained(&api.Drain{}), nil},
+		"as in Swarm":              {active, drained(nil), &api.Drain{Deadline: &types.Duration{Seconds: 30}, Evict: true}},
+		"without limit":            {active, drained(&api.Drain{}), &api.Drain{}},
+		"an earlier spec":          {active, drained(going), &api.Drain{Deadline: minute}},
+		"left out":                 {drained(going), drained(nil), going},
+		"sent back":                {drained(going), drained(going), going},
+		"a client's time":          {drained(going), drained(&api.Drain{Since: &types.Timestamp{}, Deadline: minute}), going},
+		"another deadline":         {drained(going), drained(&api.Drain{Deadline: nanos(0)}), &api.Drain{Deadline: nanos(0)}},
+		"drained without a record": {drained(nil), drained(nil), nil},
+		"activated":                {drained(going), api.NodeSpec{Drain: going}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, specOnly := range []bool{true, false} {
-				w, n := worldWithNode(t, &api.Cluster{Format: c.format}, &api.Node{Spec: c.old})
+				w, n := worldWithNode(t, &api.Cluster{Format: store.Format}, &api.Node{Spec: c.old})
 				n.Spec = c.sent
 				w.must(func(tx *store.Tx) error { _, err := rules.Update(tx, n, specOnly); return err })
 				got, wanted := store.Nodes.Get(w.Root(), n.ID), c.want.Copy()
@@ -70,11 +67,9 @@ func TestRefusedDrain(t *testing.T) {
 		sent    api.NodeSpec
 		kind    errkind.Kind
 	}{
-		"a deadline in format 1": {&api.Cluster{Format: 1}, drained(&api.Drain{Deadline: nanos(0)}), errkind.Refused},
-		"evict in format 1":      {&api.Cluster{Format: 1}, drained(&api.Drain{Evict: true}), errkind.Refused},
-		"in a follower":          {&api.Cluster{Format: 2, Follows: "swarm"}, drained(&api.Drain{Deadline: nanos(1)}), errkind.Refused},
-		"a negative deadline":    {&api.Cluster{Format: 2}, drained(&api.Drain{Deadline: nanos(-1)}), errkind.Invalid},
-		"an active node":         {&api.Cluster{Format: 2}, api.NodeSpec{Drain: &api.Drain{}}, errkind.Invalid},
+		"in a follower":       {&api.Cluster{Format: store.Format, Follows: "swarm"}, drained(&api.Drain{Deadline: nanos(1)}), errkind.Refused},
+		"a negative deadline": {&api.Cluster{Format: store.Format}, drained(&api.Drain{Deadline: nanos(-1)}), errkind.Invalid},
+		"an active node":      {&api.Cluster{Format: store.Format}, api.NodeSpec{Drain: &api.Drain{}}, errkind.Invalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, n := worldWithNode(t, c.cluster, &api.Node{})
@@ -86,19 +81,17 @@ func TestRefusedDrain(t *testing.T) {
 
 // Only a change of the state moves status.since, whatever a client sends.
 func TestNodeStateSince(t *testing.T) {
-	for _, format := range []uint32{1, store.FormatSlots} {
-		w, n := worldWithNode(t, &api.Cluster{Format: format}, &api.Node{})
-		wanted := api.NodeStatus{State: api.NodeStatus_DOWN}
-		for i, sent := range []*types.Timestamp{{Seconds: 1}, nil, {Seconds: 2}} {
-			n.Status = api.NodeStatus{State: api.NodeStatus_DOWN, Since: sent, HeartbeatPeriod: nanos(1)}
-			w.must(func(tx *store.Tx) error { _, err := rules.Update(tx, n, false); return err })
-			n = store.Nodes.Get(w.Root(), n.ID).Copy()
-			if i == 0 && format == store.FormatSlots {
-				wanted.Since = n.Meta.UpdatedAt
-			}
-			if !n.Status.Equal(&wanted) {
-				t.Errorf("format %d, update %d: the status is %v, want %v", format, i, &n.Status, &wanted)
-			}
+	w, n := worldWithNode(t, &api.Cluster{Format: store.Format}, &api.Node{})
+	wanted := api.NodeStatus{State: api.NodeStatus_DOWN}
+	for i, sent := range []*types.Timestamp{{Seconds: 1}, nil, {Seconds: 2}} {
+		n.Status = api.NodeStatus{State: api.NodeStatus_DOWN, Since: sent, HeartbeatPeriod: nanos(1)}
+		w.must(func(tx *store.Tx) error { _, err := rules.Update(tx, n, false); return err })
+		n = store.Nodes.Get(w.Root(), n.ID).Copy()
+		if i == 0 {
+			wanted.Since = n.Meta.UpdatedAt
+		}
+		if !n.Status.Equal(&wanted) {
+			t.Errorf("update %d: the status is %v, want %v", i, &n.Status, &wanted)
 		}
 	}
 }

@@ -155,7 +155,7 @@ func orphan(tx *store.Tx, tasks []*api.Task) error {
 		orphan := *t
 		orphan.EndedAt = store.Timestamp(tx.Now())
 		orphan.Status = api.TaskStatus{Timestamp: store.Timestamp(tx.Now()), State: api.TaskState_ORPHANED}
-		taskreason.OfRemovedNode().Set(&orphan.Status, store.FormatOf(tx))
+		taskreason.OfRemovedNode().Set(&orphan.Status)
 		if _, err := store.Tasks.Update(tx, &orphan); err != nil {
 			return err
 		}

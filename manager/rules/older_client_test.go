@@ -23,13 +23,13 @@ func (w *world) withPresentFormat() *world {
 	return w
 }
 
-func settingsOfFormat3(s *api.ServiceSpec) {
+func rolloutSettings(s *api.ServiceSpec) {
 	s.Update = &api.UpdateConfig{Parallelism: 1, Canary: 2, PromoteAfter: types.DurationProto(time.Hour)}
 	s.RestartMaxDelay = types.DurationProto(time.Minute)
 }
 
-// withoutFormat3 drops the settings that a client of format 2 cannot decode.
-func withoutFormat3(s *api.ServiceSpec) {
+// withoutRolloutSettings drops the settings that a caller without a header may not know.
+func withoutRolloutSettings(s *api.ServiceSpec) {
 	s.Update.Canary, s.Update.PromoteAfter, s.RestartMaxDelay = 0, nil, nil
 }
 
@@ -39,22 +39,9 @@ func TestClientsDeclareThePresentFormat(t *testing.T) {
 	}
 }
 
-func TestSettingsOfFormat3AreRefusedInFormat2(t *testing.T) {
-	for _, change := range []func(*api.ServiceSpec){
-		update(api.UpdateConfig{Canary: 1}),
-		update(api.UpdateConfig{PromoteAfter: types.DurationProto(time.Hour)}),
-		func(s *api.ServiceSpec) { s.RestartMaxDelay = types.DurationProto(time.Minute) },
-		ownLabels("canary=1"), ownLabels("promote-after=1h"), ownLabels("restart-max-delay=1m"),
-	} {
-		w := newWorld(t).withSlotsFormat()
-		_, err := w.updateService(w.service(serviceSpec("web")), change)
-		want(t, err, errkind.Refused, "")
-	}
-}
-
 func TestSettingOfExec(t *testing.T) {
-	set := func(w *world, knows uint32, disabled bool) (now bool, err error) {
-		w.request.KnownFormat = knows
+	set := func(w *world, declares bool, disabled bool) (now bool, err error) {
+		w.request.IsUndeclared = !declares
 		err = w.try(func(tx *store.Tx) error {
 			all, err := store.Clusters.FindAll(tx, store.All())
 			if err != nil {
@@ -67,14 +54,12 @@ func TestSettingOfExec(t *testing.T) {
 		})
 		return now, err
 	}
-	_, err := set(newWorld(t).withSlotsFormat(), 3, true)
-	want(t, err, errkind.Refused, "")
 	w := newWorld(t).withPresentFormat()
 	for _, step := range []struct {
-		knows        uint32
+		declares     bool
 		sends, wants bool
-	}{{3, true, true}, {2, false, true}, {3, false, false}} {
-		if now, err := set(w, step.knows, step.sends); err != nil || now != step.wants {
+	}{{true, true, true}, {false, false, true}, {true, false, false}} {
+		if now, err := set(w, step.declares, step.sends); err != nil || now != step.wants {
 			t.Errorf("%+v: got %v, %v", step, now, err)
 		}
 	}
@@ -83,19 +68,19 @@ func TestSettingOfExec(t *testing.T) {
 func TestOlderClientKeepsSettings(t *testing.T) {
 	labels := ownLabels("canary=2", "promote-after=1h", "restart-max-delay=1m")
 	for name, c := range map[string]struct {
-		knows       uint32
+		declares    bool
 		spec, sends func(*api.ServiceSpec)
 		keeps       bool
 	}{
-		"an older client":                    {2, settingsOfFormat3, withoutFormat3, true},
-		"an older client that keeps labels":  {2, labels, withoutFormat3, true},
-		"an older client that removes them":  {2, labels, both(withoutFormat3, ownLabels()), false},
-		"a client that knows the new fields": {3, settingsOfFormat3, withoutFormat3, false},
+		"an older client":                    {false, rolloutSettings, withoutRolloutSettings, true},
+		"an older client that keeps labels":  {false, labels, withoutRolloutSettings, true},
+		"an older client that removes them":  {false, labels, both(withoutRolloutSettings, ownLabels()), false},
+		"a client that knows the new fields": {true, rolloutSettings, withoutRolloutSettings, false},
 	} {
 		w, spec := newWorld(t).withPresentFormat(), serviceSpec("web")
 		c.spec(spec)
 		s := w.service(spec)
-		w.request.KnownFormat = c.knows
+		w.request.IsUndeclared = !c.declares
 		s, err := w.updateService(s, both(c.sends, image("nginx:2")))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -110,15 +95,15 @@ func TestOlderClientKeepsSettings(t *testing.T) {
 
 func TestOlderClientPromotesNoCanary(t *testing.T) {
 	w, spec := newWorld(t).withPresentFormat(), serviceSpec("web")
-	settingsOfFormat3(spec)
+	rolloutSettings(spec)
 	s := w.stored(w.service(spec), func(s *api.Service) {
 		s.RolledOut, s.Homes = &api.RolledOut{Task: s.Spec.Task.Copy()}, []*api.SlotHome{{Slot: 3, NodeID: "n", Hostname: "worker"}}
 		s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_PAUSED, Canary: &api.CanaryStatus{HeldAt: store.Timestamp(time.Now())}}
 	}).Copy()
-	withoutFormat3(&s.Spec)
+	withoutRolloutSettings(&s.Spec)
 	fiveReplicas(&s.Spec)
 	s.RolledOut, s.Homes[0].Hostname, s.UpdateStatus.Canary = nil, "", nil
-	w.request.KnownFormat = 2
+	w.request.IsUndeclared = true
 	w.must(writeAll(s))
 	s = store.Services.Get(w.Root(), s.ID)
 	if !progress.AwaitsPromotion(s.UpdateStatus) || s.RolledOut == nil || s.Homes[0].Hostname == "" || s.Spec.Update.Canary != 2 {
@@ -127,8 +112,8 @@ func TestOlderClientPromotesNoCanary(t *testing.T) {
 }
 
 func TestSettingOfTheResourceQuota(t *testing.T) {
-	set := func(w *world, knows uint32, quota *api.ResourceQuota) (now *api.ResourceQuota, err error) {
-		w.request.KnownFormat = knows
+	set := func(w *world, declares bool, quota *api.ResourceQuota) (now *api.ResourceQuota, err error) {
+		w.request.IsUndeclared = !declares
 		err = w.try(func(tx *store.Tx) error {
 			c, spec := store.ClusterOf(tx), &api.ClusterSpec{Annotations: api.Annotations{Name: "default"}, ResourceQuota: quota}
 			updated, err := rules.UpdateCluster(tx, c.ID, &c.Meta.Version, spec, nil)
@@ -138,19 +123,17 @@ func TestSettingOfTheResourceQuota(t *testing.T) {
 		return now, err
 	}
 	quota := &api.ResourceQuota{Bytes: 1}
-	_, err := set(newWorld(t).withSlotsFormat(), 4, quota)
-	want(t, err, errkind.Refused, "")
 	w := newWorld(t).withPresentFormat()
 	for _, step := range []struct {
-		knows        uint32
+		declares     bool
 		sends, wants *api.ResourceQuota
-	}{{4, quota, quota}, {3, nil, quota}, {4, nil, nil}} {
-		if now, err := set(w, step.knows, step.sends); err != nil || !now.Equal(step.wants) {
+	}{{true, quota, quota}, {false, nil, quota}, {true, nil, nil}} {
+		if now, err := set(w, step.declares, step.sends); err != nil || !now.Equal(step.wants) {
 			t.Errorf("%+v: got %v, %v", step, now, err)
 		}
 	}
 	for kind, bytes := range map[string]uint64{"Widget": 1, "a b": 1, "": 1, "widget": 0} {
-		_, err := set(w, 4, &api.ResourceQuota{KindBytes: map[string]uint64{kind: bytes}})
+		_, err := set(w, true, &api.ResourceQuota{KindBytes: map[string]uint64{kind: bytes}})
 		want(t, err, errkind.Invalid, "spec.resource_quota.kind_bytes")
 	}
 }

@@ -36,8 +36,6 @@ func Refound(old *api.Cluster, incarnation uint64, how api.Refounding) (*api.Clu
 
 // NodesAfterRestore returns the nodes that change when a new incarnation begins. Their engines may run on without finding the new manager,
 // so their silence is no reason to start a slot on an empty volume.
-//
-// The nodes are marked in every cluster format, because the backup may be from any release. An earlier manager only ignores the mark.
 func NodesAfterRestore(tx store.ReadTx) (unheard []*api.Node, _ error) {
 	nodes, err := store.Nodes.FindAll(tx, store.All())
 	for _, n := range nodes {

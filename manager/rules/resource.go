@@ -8,9 +8,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/rpc/wire"
 	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/internal/rules/ownership"
 	"holdfast/manager/internal/rules/validate"
@@ -35,10 +37,13 @@ func updateResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
 	if err != nil {
 		return nil, err
 	}
+	return replaceResource(tx, old, olderclient.KeptResourceFields(tx, old, r))
+}
+
+func replaceResource(tx *store.Tx, old, r *api.Resource) (*api.Resource, error) {
 	if now, was := r.Annotations.Name, old.Annotations.Name; now != was {
 		return nil, errcode.ImmutableValue.At("annotations.name", was, now).On(store.Resources.Noun(), was)
 	}
-	r = olderclient.KeptResourceFields(tx, old, r)
 	if err := checkResource(tx, old, r); err != nil {
 		return nil, err
 	}
@@ -54,8 +59,8 @@ func removeResource(tx *store.Tx, id string) (*api.Resource, error) {
 		return nil, err
 	}
 
-	// For an older client, success has always meant that the resource is gone.
-	if !tx.CallerKnows(kinds.OwnersFormat) {
+	// A caller that knows no finalizers takes success to mean that the resource is gone.
+	if tx.CallerIsUndeclared() {
 		if err := checkGoesAtOnce(tx, r, false); err != nil {
 			return nil, err
 		}
@@ -76,7 +81,7 @@ func checkGoesAtOnce(tx *store.Tx, r *api.Resource, purge bool) error {
 			WithHint("only a resource without children and finalizers can be purged, before it is deleted")
 	}
 	return errkind.New(errkind.Refused, "cannot be removed at once, because it %s", obstacle).On(store.Resources.Noun(), name).
-		WithHint("delete it through Objects.Txn, with a client that knows cluster format %d", kinds.OwnersFormat)
+		WithHint("delete it through Objects.Txn, and send the header %s: %d", wire.Format, clusterformat.Oldest)
 }
 
 // restoreResource gives a resource the spec of an earlier version. Finalizers stand for present cleanups, so it never brings any back.
@@ -90,7 +95,7 @@ func restoreResource(tx *store.Tx, version *api.Resource) (*api.Resource, error)
 	next.Finalizers, next.DeletedAt = old.GetFinalizers(), nil
 	if old != nil {
 		next.Meta, next.Status, next.Owner = old.Meta, old.Status, old.Owner
-		return updateResource(tx, next)
+		return replaceResource(tx, old, next) // the version is complete, whichever fields the caller knows
 	}
 
 	next.Meta = api.Meta{}
@@ -113,7 +118,7 @@ func checkResource(tx *store.Tx, old, r *api.Resource) error {
 		func() error { return checkJSON("payload", old.GetPayload(), r.Payload) },
 		func() error { return checkJSON("status", old.GetStatus(), r.Status) },
 		func() error { return checkTTL(r.TTL) },
-		func() error { return checkResourceFormat(tx, r) },
+		func() error { return checkFormat(tx, r) },
 		func() error { return checkSession(tx, old, r) },
 		func() error { return checkStillExpires(tx, old, r) },
 		func() error { return ownership.Check(tx, old, r) },

@@ -30,16 +30,13 @@ func (w *world) widget(change func(*api.Resource)) (r *api.Resource, err error) 
 	return r, err
 }
 
-func TestResourcesOfFormat3AreRefusedBefore(t *testing.T) {
+func TestValidResources(t *testing.T) {
 	for name, change := range map[string]func(*api.Resource){
 		"status":    func(r *api.Resource) { r.Status = jsonvalue.Wrap([]byte("1")) },
 		"ttl":       func(r *api.Resource) { r.TTL = types.DurationProto(time.Second) },
 		"slash":     func(r *api.Resource) { r.Annotations.Name = "a/b" },
 		"long name": func(r *api.Resource) { r.Annotations.Name = strings.Repeat("a", 65) },
 	} {
-		if _, err := newWorld(t).widget(change); !errkind.Is(err, errkind.Refused) {
-			t.Errorf("%s, in an older format: %v", name, err)
-		}
 		if _, err := newWorld(t).withPresentFormat().widget(change); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -64,16 +61,16 @@ func TestInvalidResources(t *testing.T) {
 
 func TestOlderClientKeepsStatusAndTTL(t *testing.T) {
 	for _, c := range []struct {
-		known                 uint32
+		undeclared            bool
 		specOnly, status, ttl bool
-	}{{2, false, true, true}, {2, true, true, true}, {3, true, true, false}, {3, false, false, false}} {
+	}{{true, false, true, true}, {true, true, true, true}, {false, true, true, false}, {false, false, false, false}} {
 		w := newWorld(t).withPresentFormat()
 		r, err := w.widget(func(r *api.Resource) { r.Status, r.TTL = jsonvalue.Wrap([]byte("1")), types.DurationProto(time.Hour) })
 		if err != nil {
 			t.Fatal(err)
 		}
 		sent := &api.Resource{ID: r.ID, Meta: r.Meta, Kind: r.Kind, Annotations: r.Annotations}
-		_, err = w.Update(state.WithRequest(t.Context(), state.Request{KnownFormat: c.known}), func(tx *store.Tx) error {
+		_, err = w.Update(state.WithRequest(t.Context(), state.Request{IsUndeclared: c.undeclared}), func(tx *store.Tx) error {
 			_, err := rules.Update(tx, sent, c.specOnly)
 			return err
 		})
@@ -81,12 +78,5 @@ func TestOlderClientKeepsStatusAndTTL(t *testing.T) {
 		if err != nil || r.Payload != nil || (r.Status != nil) != c.status || (r.TTL != nil) != c.ttl {
 			t.Errorf("%+v: got %v, %v", c, r, err)
 		}
-	}
-}
-
-func TestSessionsNeedFormat4(t *testing.T) {
-	_, err := newWorld(t).widget(func(r *api.Resource) { r.SessionID = "s" })
-	if !errkind.Is(err, errkind.Refused) || !strings.Contains(err.Error(), "need cluster format 4") {
-		t.Errorf("got %v", err)
 	}
 }

@@ -167,7 +167,7 @@ func (k dataKind[T]) repoint(tx *store.Tx, u *dataUser, to, name string) error {
 		k.point(spec.Task.GetContainer(), from, to, name)
 	}
 	// If the service awaits no promotion, the rotation itself may become its canary, and an abort then takes it back.
-	outlastsAbort := versionrecord.KeepsPromotions(tx) && versionrecord.AwaitsPromotion(tx, old)
+	outlastsAbort := !store.Verbatim(tx) && versionrecord.AwaitsPromotion(tx, old)
 	s, err := rotated.UpdateService(tx, old.ID, &old.Meta.Version, spec)
 	if err != nil || !outlastsAbort {
 		return err

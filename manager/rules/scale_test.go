@@ -6,7 +6,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/errkind"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -22,15 +22,6 @@ func (w *world) stored(s *api.Service, change func(*api.Service)) *api.Service {
 		return err
 	})
 	return s
-}
-
-// withSlotsFormat gives the world a cluster in format 2, whose managers run services. Without a cluster, the format is 1.
-func (w *world) withSlotsFormat() *world {
-	w.must(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.FormatSlots, Spec: api.ClusterSpec{Controllers: true}})
-		return err
-	})
-	return w
 }
 
 func fiveReplicas(s *api.ServiceSpec) { s.GetReplicated().Replicas = 5 }
@@ -53,7 +44,7 @@ func TestScalingResumesNoUpdate(t *testing.T) {
 		"another placement": {api.UpdateStatus_PAUSED, both(fiveReplicas, placed), false},
 		"completed":         {api.UpdateStatus_COMPLETED, fiveReplicas, false},
 	} {
-		w := newWorld(t).withSlotsFormat()
+		w := newWorld(t).withPresentFormat()
 		old := w.stored(w.service(serviceSpec("web")), func(s *api.Service) {
 			s.PreviousSpec, s.UpdateStatus, s.Homes = s.Spec.Copy(), &api.UpdateStatus{State: c.state}, []*api.SlotHome{{Slot: 3}}
 			s.Spec.Task.GetContainer().Image = "bad"
@@ -61,7 +52,8 @@ func TestScalingResumesNoUpdate(t *testing.T) {
 		var status *api.UpdateStatus
 		previous := &old.Spec
 		if c.kept {
-			status, previous = old.UpdateStatus, serviceSpec("web")
+			status, previous = old.UpdateStatus.Copy(), serviceSpec("web")
+			status.Dismissed = progress.HasFailed(status) // no failing task is left
 			fiveReplicas(previous)
 		}
 		s, err := w.updateService(old, c.change)
@@ -71,36 +63,6 @@ func TestScalingResumesNoUpdate(t *testing.T) {
 		if s, err = w.rollback(s); err != nil || !s.Spec.Equal(previous) || len(s.Homes) != 1 {
 			t.Errorf("%s: rolled back to %v, %v", name, s, err)
 		}
-	}
-}
-
-func TestFieldsOfFormat2(t *testing.T) {
-	for name, set := range map[string]func(*api.Service, *api.Task){
-		"sticky":         func(s *api.Service, _ *api.Task) { s.Spec.Sticky = true },
-		"homes":          func(s *api.Service, _ *api.Task) { s.Homes = []*api.SlotHome{{Slot: 1}} },
-		"progress":       func(s *api.Service, _ *api.Task) { s.UpdateStatus = &api.UpdateStatus{Progress: &api.UpdateProgress{}} },
-		"paused_by_user": func(s *api.Service, _ *api.Task) { s.UpdateStatus = &api.UpdateStatus{PausedByUser: true} },
-		"assigned_at":    func(_ *api.Service, t *api.Task) { t.AssignedAt = &types.Timestamp{} },
-		"slot_state":     func(_ *api.Service, t *api.Task) { t.SlotState = &api.SlotState{} },
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			s := w.service(serviceSpec("web")).Copy()
-			task := &api.Task{Spec: s.Spec.Task}
-			w.must(func(tx *store.Tx) (err error) {
-				task, err = rules.CreateTask(tx, task)
-				return err
-			})
-			task = task.Copy()
-			newService, newTask := &api.Service{Spec: *serviceSpec("new")}, &api.Task{Spec: s.Spec.Task}
-			set(s, task)
-			set(newService, newTask)
-			create, update := writeAll(newService, newTask), writeAll(s, task)
-			want(t, w.try(create), errkind.Refused, "")
-			want(t, w.try(update), errkind.Refused, "")
-			w.withSlotsFormat().must(create)
-			w.must(update)
-		})
 	}
 }
 
@@ -122,7 +84,7 @@ func writeAll(objects ...state.Object) func(*store.Tx) error {
 }
 
 func TestOlderClientResumes(t *testing.T) {
-	w := newWorld(t).withSlotsFormat()
+	w := newWorld(t).withPresentFormat()
 	s := w.stored(w.service(serviceSpec("web")), func(s *api.Service) {
 		s.Homes, s.UpdateStatus = []*api.SlotHome{{Slot: 3}}, &api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}
 	}).Copy()

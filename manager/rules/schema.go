@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
-	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/schema"
 	"holdfast/internal/model/schemaversion"
 	"holdfast/manager/internal/rules/olderclient"
@@ -41,7 +40,7 @@ func updateExtension(tx *store.Tx, e *api.Extension) (*api.Extension, error) {
 func KeepsNewerSchema(tx *store.Tx, stored, given state.Object) bool {
 	old, _ := stored.(*api.Extension)
 	e, _ := given.(*api.Extension)
-	if old == nil || !hasVersionRules(tx, e.GetSchema()) || tx.CallerKnows(kinds.OwnersFormat) {
+	if old == nil || !tx.CallerIsUndeclared() || !hasVersionRules(e.GetSchema()) {
 		return false
 	}
 
@@ -51,8 +50,8 @@ func KeepsNewerSchema(tx *store.Tx, stored, given state.Object) bool {
 
 // hasVersionRules reports whether the version of a new schema must be checked. A schema that is too large is refused anyway, and must not
 // be parsed under the write lock.
-func hasVersionRules(tx *store.Tx, s *api.Schema) bool {
-	return s != nil && len(s.JSON) <= schema.MaxBytes && store.FormatOf(tx) >= kinds.OwnersFormat
+func hasVersionRules(s *api.Schema) bool {
+	return s != nil && len(s.JSON) <= schema.MaxBytes
 }
 
 // checkExtension checks the settings of an extension, unless there is an error already. stored is its earlier schema, or nil.
@@ -63,7 +62,7 @@ func checkExtension(tx *store.Tx, stored *api.Schema, e *api.Extension, err erro
 
 	err = checkFormat(tx, e)
 	hasNewSchema := e.Schema != nil && !e.Schema.Equal(stored)
-	if err == nil && hasNewSchema && hasVersionRules(tx, e.Schema) {
+	if err == nil && hasNewSchema && hasVersionRules(e.Schema) {
 		err = schemaversion.CheckChange(stored, e.Schema)
 	}
 	if err == nil && hasNewSchema {

@@ -64,7 +64,6 @@ func says(t *testing.T, err error, kind errkind.Kind, text string) {
 }
 
 func TestSchemaChecksValues(t *testing.T) {
-	says(t, newWorld(t).try(setSchema(&api.Schema{JSON: positive})), errkind.Refused, "format 5")
 	w := newWorld(t).withPresentFormat()
 	says(t, w.try(setSchema(&api.Schema{JSON: `{"type": 1}`, Forced: true})), errkind.Invalid, "schema.json: is not a JSON Schema")
 	w.must(setSchema(&api.Schema{JSON: positive}))
@@ -74,9 +73,9 @@ func TestSchemaChecksValues(t *testing.T) {
 		says(t, w.try(putWidget(name, nil)), errkind.Invalid, "got null")
 		says(t, w.try(putWidget(name, &types.Any{Value: sized(1).Value})), errkind.Invalid, "must be JSON")
 	}
-	w.request.KnownFormat = store.FormatSchemas - 1
+	w.request.IsUndeclared = true
 	says(t, w.try(setSchema(nil)), errkind.Refused, "cannot be changed")
-	w.request.KnownFormat = store.FormatSchemas
+	w.request.IsUndeclared = false
 	w.must(setSchema(nil))
 	w.must(putWidget("a", sized(0)))
 }
@@ -163,8 +162,8 @@ func TestSchemaVersions(t *testing.T) {
 	says(t, w.try(setSchema(versioned(1, ""))), errkind.Refused, "has version 1, but the stored schema has version 2")
 	says(t, w.try(setSchema(versioned(2, `, "type": "object"`))), errkind.Refused, "both have version 2")
 
-	// A client of release 0.7.0 succeeds with an older schema, and changes nothing.
-	w.request.KnownFormat = 6
+	// A caller that declares no format succeeds with an older schema, and changes nothing.
+	w.request.IsUndeclared = true
 	w.must(setSchema(versioned(1, "")))
 	w.must(setSchema(&api.Schema{JSON: positive}))
 	wantStored(versioned(2, ""))
@@ -175,22 +174,9 @@ func TestSchemaVersions(t *testing.T) {
 	forced := &api.Schema{JSON: versioned(1, "").JSON, Forced: true}
 	w.must(setSchema(forced))
 	wantStored(forced)
+	w.request.IsUndeclared = false
 	w.must(setSchema(nil))
 	wantStored(nil)
-}
-
-// A leader of release 0.7.0 may take over in its format, so the managers promise nothing there.
-func TestSchemaVersionsNeedTheirFormat(t *testing.T) {
-	w := newWorld(t)
-	w.must(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{Format: 6})
-		return err
-	})
-
-	w.must(setSchema(versioned(2, "")))
-	if err := w.try(setSchema(versioned(1, ""))); err != nil {
-		t.Error(err)
-	}
 }
 
 func limitVersions(n uint64) func(*store.Tx) error {
@@ -207,20 +193,12 @@ func limitVersions(n uint64) func(*store.Tx) error {
 }
 
 func TestMaxVersionsOfAKind(t *testing.T) {
-	old := newWorld(t)
-	old.must(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.FormatMaxVersions - 1})
-		return err
-	})
-	old.must(setSchema(nil))
-	says(t, old.try(limitVersions(1)), errkind.Refused, "limits for the versions of a kind need cluster format 7")
-
 	w := newWorld(t).withPresentFormat()
 	w.must(setSchema(versioned(1, "")))
 	w.must(limitVersions(1))
 
-	// A client of release 0.7.0 drops the field without knowing.
-	w.request.KnownFormat = store.FormatMaxVersions - 1
+	// A caller that declares no format drops the field without knowing.
+	w.request.IsUndeclared = true
 	w.must(func(tx *store.Tx) error {
 		all, err := store.Extensions.FindAll(tx, store.All())
 		if err == nil {

@@ -1,8 +1,6 @@
 package rules
 
 import (
-	"slices"
-
 	"holdfast/api"
 	"holdfast/internal/model/errcode"
 	"holdfast/manager/state/store"
@@ -54,19 +52,3 @@ func RemoveSecret(tx *store.Tx, id string) (*api.Secret, error) {
 	}
 	return secrets().remove(tx, id)
 }
-
-// checkSecretDrivers refuses references to secrets with a driver while a manager of an earlier release may send the task: its container
-// would get an empty file. Those that old has, too, may stay, so that such a service can still be scaled and repaired.
-func checkSecretDrivers(tx *store.Tx, old, spec *api.TaskSpec) error {
-	for _, r := range spec.GetContainer().GetSecrets() {
-		if slices.ContainsFunc(old.GetContainer().GetSecrets(), func(o *api.SecretReference) bool { return o.GetSecretID() == r.GetSecretID() }) {
-			continue
-		}
-		if store.Secrets.Get(tx, r.GetSecretID()).GetSpec().Driver != nil {
-			return needsSecretDrivers(tx)
-		}
-	}
-	return nil
-}
-
-func needsSecretDrivers(tx *store.Tx) error { return tx.Needs(store.FormatPlugins, "secret drivers") }

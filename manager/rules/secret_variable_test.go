@@ -45,17 +45,6 @@ func TestBadSecretVariables(t *testing.T) {
 	}
 }
 
-// A manager of the release before would send the template to an engine.
-func TestSecretVariableNeedsItsFormat(t *testing.T) {
-	w := newWorld(t)
-	w.must(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{Format: store.FormatSecretVariables - 1})
-		return err
-	})
-
-	want(t, create(w, w.withVariable(`{{secret "password"}}`)), errkind.Refused, "")
-}
-
 func TestRotationMustLeaveAVariable(t *testing.T) {
 	for data, kind := range map[string]errkind.Kind{
 		"hidden\x00":                            errkind.Invalid,

@@ -46,7 +46,7 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	}
 
 	s, err := UpdateService(tx, id, version, excuseRemovedDependencies(tx, old, spec))
-	if err == nil && !wasRead && progress.IsBlocked(s) && store.FormatOf(tx) >= store.FormatDismissal {
+	if err == nil && !wasRead && progress.IsBlocked(s) {
 		s, err = UpdateService(tx, id, &s.Meta.Version, &s.Spec)
 	}
 	if err == nil {
@@ -104,7 +104,7 @@ func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.Upda
 		status.Dismissed = spec.GetReplicated().GetReplicas() == 0
 	}
 
-	if !progress.IsBlocked(old) || !onlyScales || store.FormatOf(tx) < store.FormatDismissal {
+	if !progress.IsBlocked(old) || !onlyScales {
 		return status
 	}
 

@@ -19,7 +19,7 @@ const releaseRoom = 8 << 10
 
 // HomesOf returns the homes of a service that is being removed, or nil if there are none to keep.
 func HomesOf(tx store.ReadTx, s *api.Service) *api.ServiceHomes {
-	if store.FormatOf(tx) < store.FormatLeftData || !localdata.HasHomes(&s.Spec) {
+	if !localdata.HasHomes(&s.Spec) {
 		return nil
 	}
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index

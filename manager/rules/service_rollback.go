@@ -109,7 +109,7 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 // abort notes in s that it takes back the canaries of old. The service has no previous spec then, so that no client can spread them with
 // another rollback.
 func abort(tx *store.Tx, old, s *api.Service) {
-	s.PreviousSpec, s.PreviousSpecVersion, s.PreviousSpecAborted = nil, old.SpecVersion, versionrecord.KeepsPromotions(tx)
+	s.PreviousSpec, s.PreviousSpecVersion, s.PreviousSpecAborted = nil, old.SpecVersion, !store.Verbatim(tx)
 	s.Rotations = nil
 	versionrecord.RecordDrop(tx, old, s, versionrecord.Aborted)
 }

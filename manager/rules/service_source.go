@@ -2,12 +2,10 @@ package rules
 
 import (
 	"fmt"
-	"slices"
 
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/manager/internal/rules/olderclient"
 	"holdfast/manager/state/store"
 )
 
@@ -37,15 +35,11 @@ func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if from == Earlier {
 		old = spec // nothing in it is new
 	}
-	before, err := old.GetTask(), from.readLabels(tx, old, spec)
-	if err == nil {
-		err = checkSecretDrivers(tx, &before, &spec.Task)
-	}
-	return errkind.Naming(err, store.Services.Noun(), spec.Annotations.Name)
+	return errkind.Naming(from.readLabels(old, spec), store.Services.Noun(), spec.Annotations.Name)
 }
 
 // readLabels sets the fields of a spec as its labels say, and resets those whose labels were removed.
-func (from Source) readLabels(tx *store.Tx, old, spec *api.ServiceSpec) error {
+func (from Source) readLabels(old, spec *api.ServiceSpec) error {
 	if !servicelabel.Any(old) && !servicelabel.Any(spec) {
 		return nil
 	}
@@ -53,28 +47,11 @@ func (from Source) readLabels(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if from == Edited && old != nil {
 		servicelabel.Withdraw(old, &next)
 	}
-	err := applyLabels(tx, old, &next)
-	if !next.Equal(spec) {
-		*spec = next
-	}
-	return err
-}
-
-func applyLabels(tx store.ReadTx, old, spec *api.ServiceSpec) error {
-	before := *spec
-	if faults := servicelabel.Apply(old, spec); len(faults) > 0 {
+	if faults := servicelabel.Apply(old, &next); len(faults) > 0 {
 		return errkind.Field(fmt.Sprintf("spec.annotations.labels[%q]", faults[0].Label), "%s", faults[0].Why)
 	}
-	// A label that an earlier release has stored waits for the format. A new one is refused with the rest of the service.
-	stored := func(labels ...string) bool {
-		return !slices.ContainsFunc(labels, func(l string) bool { return old.GetAnnotations().Labels[l] != spec.Annotations.Labels[l] })
-	}
-	format := store.FormatOf(tx)
-	if spec.Sticky && stored(servicelabel.Sticky) && format < store.FormatSlots {
-		spec.Sticky = before.Sticky
-	}
-	if format < store.FormatCanaries && stored(servicelabel.Canary, servicelabel.PromoteAfter, servicelabel.RestartMaxDelay) {
-		olderclient.CopySettingsOfFormat3(&before, spec, func(string) bool { return true })
+	if !next.Equal(spec) {
+		*spec = next
 	}
 	return nil
 }

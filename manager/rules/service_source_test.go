@@ -21,7 +21,7 @@ func ownLabels(pairs ...string) func(*api.ServiceSpec) {
 	}
 }
 
-// An earlier release has stored labels without reading them, among them a bad one, and one that needs format 2.
+// A service has labels that were stored without being read, among them a bad one.
 func TestStoredLabels(t *testing.T) {
 	for name, change := range map[string]func(*store.Tx, *api.Service) error{
 		"scaling": func(tx *store.Tx, s *api.Service) error {
@@ -60,7 +60,7 @@ func TestStoredLabels(t *testing.T) {
 			})
 		}
 		err := w.try(func(tx *store.Tx) error { return change(tx, s.Copy()) })
-		if s = store.Services.Get(w.Root(), s.ID); err != nil || !s.Spec.NodeLoss.GetWait() || s.Spec.Sticky || s.UpdateStatus == nil {
+		if s = store.Services.Get(w.Root(), s.ID); err != nil || !s.Spec.NodeLoss.GetWait() || !s.Spec.Sticky || s.UpdateStatus == nil {
 			t.Errorf("%s: got %v, %v", name, s, err)
 		}
 	}
@@ -71,10 +71,8 @@ func TestNewLabels(t *testing.T) {
 	s := w.service(serviceSpec("db"))
 	_, err := w.updateService(s, ownLabels("rebalance=often"))
 	want(t, err, errkind.Invalid, `spec.annotations.labels["holdfast.rebalance"]`)
-	_, err = w.updateService(s, ownLabels("sticky=true"))
-	want(t, err, errkind.Refused, "")
 
-	w.withSlotsFormat()
+	w.withPresentFormat()
 	for source, stays := range map[rules.Source]bool{rules.Edited: false, rules.Declared: true, rules.Earlier: true} {
 		if s, err = w.updateService(s, ownLabels("sticky=true")); err != nil || !s.Spec.Sticky {
 			t.Fatalf("got %v, %v", s, err)
@@ -105,27 +103,5 @@ func TestFollowedSwarmHasItsOwnRules(t *testing.T) {
 	spec.Task.GetContainer().Secrets = []*api.SecretReference{w.secretRef(0, "key")}
 	if s := w.service(spec); s.Spec.NodeLoss != nil {
 		t.Errorf("the swarm would get %v", s.Spec.NodeLoss)
-	}
-}
-
-// Before cluster format 3, no further service or task may use a secret with a driver.
-func TestStoredSecretWithDriver(t *testing.T) {
-	w := newWorld(t)
-	w.must(func(tx *store.Tx) (err error) {
-		spec := api.SecretSpec{Annotations: named("driven"), Driver: &api.Driver{Name: "vault"}}
-		w.secrets[0], err = store.Secrets.Create(tx, &api.Secret{Spec: spec})
-		return err
-	})
-	use := func(s *api.ServiceSpec) {
-		s.Task.GetContainer().Secrets = []*api.SecretReference{w.secretRef(0, "key")}
-	}
-	s, spec := w.service(serviceSpec("web")), serviceSpec("new")
-	use(spec)
-	want(t, w.try(writeAll(&api.Service{Spec: *spec})), errkind.Refused, "")
-	want(t, w.try(writeAll(&api.Task{Spec: spec.Task})), errkind.Refused, "")
-	_, err := w.updateService(s, use)
-	want(t, err, errkind.Refused, "")
-	if _, err := w.updateService(w.stored(s, func(s *api.Service) { use(&s.Spec) }), fiveReplicas); err != nil {
-		t.Errorf("a service that has the secret cannot be scaled: %v", err)
 	}
 }

@@ -135,7 +135,7 @@ func (from Source) statusAfter(tx *store.Tx, old *api.Service, spec *api.Service
 	case keeps:
 		return keptStatus(tx, old, spec)
 	case resumes:
-		return resumed(tx, status, progress.Resumed(status))
+		return resumed(status, progress.Resumed(status))
 	}
 	if spec.Equal(&old.Spec) && status.GetState() != api.UpdateStatus_ROLLBACK_COMPLETED {
 		return status
@@ -149,10 +149,7 @@ func (from Source) statusAfter(tx *store.Tx, old *api.Service, spec *api.Service
 
 // resumed completes the status of an update that continues after a pause. The reconciler then gives failed slots a new attempt, and waits
 // for them before it replaces other tasks.
-func resumed(tx store.ReadTx, paused, next *api.UpdateStatus) *api.UpdateStatus {
-	if store.FormatOf(tx) < store.FormatCanaries {
-		return next
-	}
+func resumed(paused, next *api.UpdateStatus) *api.UpdateStatus {
 	next = next.Copy()
 	next.FirstStartedAt, next.Retrying = cmp.Or(paused.FirstStartedAt, paused.StartedAt), true
 	if !next.Canary.GetPromoted() {
@@ -235,7 +232,7 @@ func (from Source) setPreviousSpec(tx *store.Tx, old, s *api.Service) {
 
 // keepSuspension keeps a schedule suspended through a deployment, unless a deployment has suspended it. s replaces old, which may be nil.
 func (from Source) keepSuspension(tx *store.Tx, old, s *api.Service) {
-	if !versionrecord.KeepsPromotions(tx) {
+	if store.Verbatim(tx) {
 		return
 	}
 	schedule, was := s.Spec.Schedule, old.GetSpec()
@@ -275,7 +272,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 	olderclient.MendService(tx, old, &s)
 	beginsAnew := progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus) && s.UpdateStatus.StartedAt == nil
 	if progress.IsPaused(old.UpdateStatus) && beginsAnew {
-		s.UpdateStatus = resumed(tx, old.UpdateStatus, s.UpdateStatus)
+		s.UpdateStatus = resumed(old.UpdateStatus, s.UpdateStatus)
 	}
 	if !s.Spec.Equal(&old.Spec) { // a write of the status must not bring stored labels into effect
 		from := Edited
@@ -304,8 +301,8 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 
 // keepRecords gives s the fields of old that only the managers write.
 func keepRecords(old, s *api.Service) {
-	s.VersionRecords, s.LegacyDefaults = old.VersionRecords, old.LegacyDefaults
-	s.LeftData, s.CurrentDefaults, s.Verdict = old.LeftData, old.CurrentDefaults, old.Verdict
+	s.VersionRecords = old.VersionRecords
+	s.LeftData, s.Verdict = old.LeftData, old.Verdict
 	s.PreviousSpecAborted, s.CanaryDroppedAt = old.PreviousSpecAborted, old.CanaryDroppedAt
 	s.FailedCanary, s.Rotations, s.SuspendedByDeployment = old.FailedCanary, old.Rotations, old.SuspendedByDeployment
 }

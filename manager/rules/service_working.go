@@ -53,7 +53,7 @@ func judgedAt(tx store.ReadTx, log store.Log) time.Time {
 // earlierTasks returns the tasks and ports to which an automatic rollback returns, or nil. They are those of the newest earlier stable
 // version. If there is none that can still run on the same data, they are what ran before the unfinished update.
 func earlierTasks(tx store.ReadTx, log store.Log, s *api.Service) *api.RolledOut {
-	// Earlier releases have not recorded as stable what had served during an unfinished update.
+	// Migrated data does not record as stable what had served during an unfinished update.
 	if s.Verdict == nil && s.RolledOut != nil {
 		return s.RolledOut
 	}

@@ -6,8 +6,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// CheckStored returns the error that the spec of a stored object would get if it were written now. It finds what an earlier release
-// accepted, among the kinds whose whole spec is checked again by each update: services and the cluster.
+// CheckStored returns the error that the spec of a stored object would get if it were written now. It finds what a migration has
+// brought in, among the kinds whose whole spec is checked again by each update: services and the cluster.
 func CheckStored(tx store.ReadTx, o state.Object) error {
 	switch o := o.(type) {
 	case *api.Service:

@@ -28,7 +28,6 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		func() error { return checkTask(t) },
 		func() error { return checkFormat(tx, t) },
 		func() error { return checkTaskSpec(tx, "spec", &t.Spec, false) },
-		func() error { return checkSecretDrivers(tx, nil, &t.Spec) },
 		func() error { return checkTaskPlace(tx, t, &api.Task{}) },
 	)
 	if err != nil {
@@ -65,7 +64,6 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 			}
 			return checkTaskSpec(tx, "spec", &t.Spec, false)
 		},
-		func() error { return checkSecretDrivers(tx, &old.Spec, &t.Spec) },
 		func() error {
 			if t.ServiceID != old.ServiceID {
 				return errcode.Immutable.At("service_id")

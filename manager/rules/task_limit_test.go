@@ -48,11 +48,11 @@ func TestTaskLimit(t *testing.T) {
 	w.must(scale(8))
 }
 
-// These settings are refused when they are made. A cluster that has them already can still be changed.
+// An unsupported setting is refused when it is made. A cluster that has it already can still be changed.
 func TestNewClusterSettings(t *testing.T) {
 	for name, c := range map[string]struct {
-		set       func(*api.ClusterSpec)
-		inFormat2 bool
+		set        func(*api.ClusterSpec)
+		isAccepted bool
 	}{
 		"task limit":        {func(s *api.ClusterSpec) { s.Orchestration.MaxTasks = 5 }, true},
 		"unlimited history": {func(s *api.ClusterSpec) { s.Orchestration.TaskHistoryRetentionLimit = -1 }, true},
@@ -68,10 +68,8 @@ func TestNewClusterSettings(t *testing.T) {
 				_, err := rules.UpdateCluster(tx, id, &now.Meta.Version, &now.Spec, nil)
 				return err
 			}
-			want(t, w.try(update), errkind.Refused, "")
-			w.setCluster(id, func(o *api.Cluster) { o.Format = store.FormatSlots })
-			if err := w.try(update); (err == nil) != c.inFormat2 {
-				t.Errorf("in format 2: %v", err)
+			if err := w.try(update); (err == nil) != c.isAccepted {
+				t.Errorf("got %v", err)
 			}
 			w.setCluster(id, func(o *api.Cluster) { c.set(&o.Spec) })
 			w.must(update)

@@ -5,7 +5,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/secretenv"
 	"holdfast/manager/internal/rules/validate"
@@ -63,9 +62,6 @@ func checkContainerRuntime(tx store.ReadTx, c *api.ContainerSpec) error {
 func checkSecretVariables(tx store.ReadTx, c *api.ContainerSpec) error {
 	if len(secretenv.Of(c)) == 0 {
 		return nil
-	}
-	if format := store.FormatOf(tx); format < store.FormatSecretVariables {
-		return clusterformat.Refusal("secrets as variables", store.FormatSecretVariables, format)
 	}
 
 	_, err := secretenv.Expand(c, func(id string) *api.Secret { return store.Secrets.Get(tx, id) })

@@ -19,7 +19,7 @@ import (
 // ManagesVolumes reports whether the managers create, attach and delete cluster volumes. Otherwise volumes are only stored, and clients
 // may write their status.
 func ManagesVolumes(tx store.ReadTx) bool {
-	return allocator.Enabled(tx) && store.FormatOf(tx) >= store.FormatPlugins
+	return allocator.Enabled(tx)
 }
 
 // createVolume creates a volume. A caller that sets its volume_info adopts a volume that the driver already has.

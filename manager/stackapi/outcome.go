@@ -199,8 +199,6 @@ func (o *Outcomes) goBack(ctx context.Context, tx store.ReadTx, stack string, al
 	follow, running := (*deployment).followUnlessJobsRun, begunJobs(tx, stack)
 	giveUpAt := store.Time(failed.RollbackWait.GetSince()).Add(progress.RollbackPatience)
 	switch {
-	case store.FormatOf(tx) < store.FormatPromotions: // the wait could not be stored
-		follow = (*deployment).follow
 	case len(running) == 0:
 	case failed.RollbackWait == nil:
 		// If this part is refused, the whole rollback may still succeed later, and otherwise says why not.

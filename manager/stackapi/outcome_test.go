@@ -11,7 +11,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -180,7 +179,7 @@ func TestOutcomeOfPause(t *testing.T) {
 				return err
 			})
 		}
-		status(&api.UpdateStatus{State: api.UpdateStatus_PAUSED, Message: progress.UpdatePausedByUser})
+		status(&api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true})
 		time.Sleep(time.Hour)
 		if got, failure := w.outcome(); got != "pending" {
 			t.Errorf("while it is paused: %s: %s", got, failure)

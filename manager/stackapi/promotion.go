@@ -25,7 +25,7 @@ func (d *deployment) markUnpromoted(next *api.Release) *api.Release {
 	deployed := d.releases.deployed()
 	// Without controllers, a release never gets an outcome, and is complete once it is deployed.
 	aborted := next.RollbackOf != 0 && allocator.Enabled(d.tx) && isPending(deployed) && !d.lineage.isScaling(deployed)
-	if !d.unpromoted && !aborted || !versionrecord.KeepsPromotions(d.tx) {
+	if !d.unpromoted && !aborted || store.Verbatim(d.tx) {
 		return nil
 	}
 	d.written++

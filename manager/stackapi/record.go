@@ -12,7 +12,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/manager/internal/rules/versionrecord"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -86,7 +85,7 @@ func prepareRecord(tx store.ReadTx, stack string, changed uint64) (write func(*s
 		d.request, d.changes = state.Request{Caller: rec.newest.SpecActor, Message: rec.newest.SpecMessage}, changes
 		r := release
 		r.Failure = plainText(strings.Join(rec.failures, "; "))
-		r.Recorded = versionrecord.KeepsPromotions(tx)
+		r.Recorded = !store.Verbatim(tx)
 		// The stack still has what an atomic release has deployed, so the promise to take that back must not end here.
 		replaced := d.releases.deployed()
 		r.Atomic = replaced.GetAtomic() && replaced.SucceededAt == nil

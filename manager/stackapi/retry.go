@@ -33,8 +33,8 @@ func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 		}
 		d.changes = slices.Delete(d.changes, i, i+1)
 		spec := s.Spec.Copy()
-		// The same spec resumes a failed update. Only in format 3 does that give its failed slots a new attempt.
-		if !progress.HasFailed(s.UpdateStatus) || store.FormatOf(d.tx) < store.FormatCanaries {
+		// The same spec resumes a failed update.
+		if !progress.HasFailed(s.UpdateStatus) {
 			spec.Task.ForceUpdate++
 		}
 		next, err := services().updateObject(d, "", s, spec, s)

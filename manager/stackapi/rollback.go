@@ -59,7 +59,7 @@ func (s *Server) pendingRecord(ctx context.Context, stack string) (func(*store.T
 		return nil, err
 	}
 	log, ok := store.LogOf(tx)
-	if !ok || store.FormatOf(tx) < store.FormatPromotions || rules.Follows(tx) != "" || onlyScalesPending(tx, stack) {
+	if !ok || rules.Follows(tx) != "" || onlyScalesPending(tx, stack) {
 		return nil, nil
 	}
 	concerns := func(c state.Change) bool { return slices.Contains(changed(c), stack) }

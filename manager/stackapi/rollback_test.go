@@ -132,13 +132,16 @@ func TestRollbackRefuses(t *testing.T) {
 
 // Releases that differ only in their file change nothing.
 func TestRollbackSkipsEqualReleases(t *testing.T) {
-	for _, format := range []uint32{store.FormatUndo - 1, store.FormatUndo} {
-		f := inFormat(t, format)
+	for _, areOld := range []bool{true, false} {
+		f := withCluster(t)
 		f.deploy(version(1))
 		for n := range 12 {
 			r := version(2)
 			r.Compose, r.MaxHistory = strings.Repeat("#", n), 20
 			f.deploy(r)
+		}
+		if areOld {
+			f.dropRecords()
 		}
 		f.rollBack()
 		f.wantVersion(1)

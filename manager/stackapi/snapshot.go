@@ -147,9 +147,9 @@ func (s *snapshot) working(log store.Log) map[string]*api.ServiceSpec {
 // service, the stack has only a part of a release.
 func (s *snapshot) isStable(at time.Time) bool {
 	for _, o := range s.services {
-		// A service has no stored verdict until its first change after an upgrade. Steps from before the upgrade keep their meaning.
+		// A service has no stored verdict until its first change after a takeover or an upgrade.
 		v := o.Verdict
-		if v == nil && store.FormatOf(s.tx) >= store.FormatVerdicts {
+		if v == nil {
 			v = versionrecord.VerdictOf(s.tx, o, at)
 		}
 

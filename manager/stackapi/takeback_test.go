@@ -17,14 +17,28 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// inFormat returns a fixture whose cluster has a format. Nobody runs its services.
-func inFormat(t *testing.T, format uint32) *fixture {
+// withCluster returns a fixture that has a cluster object. Nobody runs its services.
+func withCluster(t *testing.T) *fixture {
 	f := newFixture(t)
 	f.update(func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: format})
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.Format})
 		return err
 	})
 	return f
+}
+
+// dropRecords makes the releases look like stored ones from before releases recorded what they change.
+func (f *fixture) dropRecords() {
+	f.update(func(tx *store.Tx) error {
+		for _, r := range must(store.Releases.FindAll(tx, store.All())) {
+			r = r.Copy()
+			r.Undo = nil
+			if _, err := store.Releases.Update(tx, r); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // edit changes a service outside of a deployment, and returns the revision of that.
@@ -76,18 +90,20 @@ func (f *fixture) moveAndDeploy(compose string) {
 
 func TestRollbackKeepsWhatTheReleaseDidNotChange(t *testing.T) {
 	for name, c := range map[string]struct {
-		format             uint32
-		compose            string
-		compacts, isStored bool
+		compose                   string
+		isOld, compacts, isStored bool
 	}{
-		"with a record":            {format: store.FormatUndo, compacts: true, isStored: true},
-		"from the log":             {format: store.FormatUndo - 1},
-		"from versions":            {format: store.FormatUndo - 1, compacts: true},
-		"without room for records": {format: store.FormatUndo, compose: noise(3 << 19)},
+		"with a record":            {compacts: true, isStored: true},
+		"from the log":             {isOld: true},
+		"from versions":            {isOld: true, compacts: true},
+		"without room for records": {compose: noise(3 << 19)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := inFormat(t, c.format)
+			f := withCluster(t)
 			f.moveAndDeploy(c.compose)
+			if c.isOld {
+				f.dropRecords()
+			}
 			if got := f.newestRelease(); (got.Undo != nil) != c.isStored {
 				t.Fatalf("the release of %d bytes has a record: %v", got.Size(), got.Undo != nil)
 			}
@@ -114,8 +130,9 @@ func TestRollbackKeepsWhatTheReleaseDidNotChange(t *testing.T) {
 }
 
 func TestRollbackWithoutHistoryChangesNoMount(t *testing.T) {
-	f := inFormat(t, store.FormatUndo-1)
+	f := withCluster(t)
 	f.moveAndDeploy("")
+	f.dropRecords()
 	for n := range uint64(120) {
 		f.edit(holdfast.Origin_ORIGIN_GRPC, "a_db", withReplicas(n+2))
 	}
@@ -129,7 +146,7 @@ func TestRollbackWithoutHistoryChangesNoMount(t *testing.T) {
 }
 
 func TestRecordHasNoCredentials(t *testing.T) {
-	f := inFormat(t, store.FormatUndo)
+	f := withCluster(t)
 	f.moveAndDeploy("")
 	changes := must(io.ReadAll(must(gzip.NewReader(bytes.NewReader(f.newestRelease().Undo.Changes)))))
 	if !bytes.Contains(changes, []byte("a_web")) || bytes.Contains(changes, []byte(canary)) {
@@ -139,7 +156,7 @@ func TestRecordHasNoCredentials(t *testing.T) {
 
 // No release has the rotated secret in its file.
 func TestRecordKeepsItsSecrets(t *testing.T) {
-	f := inFormat(t, store.FormatUndo)
+	f := withCluster(t)
 	f.deploy(version(1))
 	var rotated *api.Secret
 	f.update(func(tx *store.Tx) (err error) {
@@ -158,7 +175,7 @@ func TestRecordKeepsItsSecrets(t *testing.T) {
 }
 
 func TestScalingsFoldIntoOneRelease(t *testing.T) {
-	f := inFormat(t, store.FormatUndo)
+	f := withCluster(t)
 	f.deploy(version(1))
 	f.deploy(version(2))
 	for range 10 {
@@ -173,22 +190,20 @@ func TestScalingsFoldIntoOneRelease(t *testing.T) {
 }
 
 func TestRollbackOfDockersChangeKeepsThatOfCtl(t *testing.T) {
-	for _, format := range []uint32{store.FormatUndo - 1, store.FormatUndo} {
-		f := inFormat(t, format)
-		f.deploy(version(1))
-		f.edit(holdfast.Origin_ORIGIN_GRPC, "a_db", mounting("/new"))
-		want := f.service("a_db").Spec
-		f.editWithDocker("a_db", func(s *api.ServiceSpec) { s.Task.GetContainer().Image = "busybox:2" })
-		f.rollBack()
-		if got := f.service("a_db").Spec; !got.Equal(&want) {
-			t.Errorf("format %d: got %v", format, &got)
-		}
+	f := withCluster(t)
+	f.deploy(version(1))
+	f.edit(holdfast.Origin_ORIGIN_GRPC, "a_db", mounting("/new"))
+	want := f.service("a_db").Spec
+	f.editWithDocker("a_db", func(s *api.ServiceSpec) { s.Task.GetContainer().Image = "busybox:2" })
+	f.rollBack()
+	if got := f.service("a_db").Spec; !got.Equal(&want) {
+		t.Errorf("got %v", &got)
 	}
 }
 
 // While a cluster follows a swarm, the swarm gives IDs to new objects, and a release is stored after them.
 func TestRollbackOfAReleaseThatWasStoredAfterItsChanges(t *testing.T) {
-	f := inFormat(t, store.FormatUndo)
+	f := withCluster(t)
 	f.deploy(version(1))
 	f.deploy(version(2))
 	f.deploy(version(3))
@@ -201,7 +216,7 @@ func TestRollbackOfAReleaseThatWasStoredAfterItsChanges(t *testing.T) {
 }
 
 func TestRecordKeepsNoSecretsWithoutItsTarget(t *testing.T) {
-	f := inFormat(t, store.FormatUndo)
+	f := withCluster(t)
 	f.deploy(version(1))
 	old, next := f.secret("a_key").ID, version(2)
 	next.MaxHistory = 1

@@ -16,7 +16,7 @@ const undoRoom = 256 << 10
 
 // newUndo returns the record for the release that a deployment is about to write in the place of another, or nil.
 func (d *deployment) newUndo(p *plan, r, replaced *api.Release) (*api.ReleaseUndo, error) {
-	if replaced == nil || d.lineage.isExact || p.recorded && p.step == nil || store.FormatOf(d.tx) < store.FormatUndo {
+	if replaced == nil || d.lineage.isExact || (p.recorded && p.step == nil) {
 		return nil, nil
 	}
 	s := p.step

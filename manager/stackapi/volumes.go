@@ -32,9 +32,6 @@ func volumes() kind[*api.Volume, api.VolumeSpec] {
 func (d *deployment) applyVolumes(want wanted[api.VolumeSpec], source rules.Source) error {
 	for i := range want.items {
 		it := &want.items[i]
-		if err := d.tx.Needs(store.FormatPlugins, "the cluster volumes of a stack"); err != nil {
-			return err
-		}
 		spec, err := d.resolveVolume(it)
 		if err != nil {
 			return err

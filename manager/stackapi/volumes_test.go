@@ -23,26 +23,21 @@ func appWithVolume() *holdfast.DeployRequest {
 	return r
 }
 
-// newFixtureAt returns a server for a cluster with the given format.
-func newFixtureAt(t *testing.T, format uint32) *fixture {
+// newFixtureWithCluster returns a server whose store has a cluster object.
+func newFixtureWithCluster(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixtureOver(t, storetest.NewLeader(t, "m", store.Options{ClusterID: "c", Clock: time.Now}).Auto(true).Store)
 	f.update(func(tx *store.Tx) error {
 		_, err := store.Clusters.Create(tx, &api.Cluster{
-			ID: "c", Format: format, Spec: api.ClusterSpec{Annotations: api.Annotations{Name: "default"}},
+			ID: "c", Format: store.Format, Spec: api.ClusterSpec{Annotations: api.Annotations{Name: "default"}},
 		})
 		return err
 	})
 	return f
 }
 
-func TestVolumeNeedsFormat(t *testing.T) {
-	_, err := newFixtureAt(t, store.FormatPlugins-1).Deploy(t.Context(), appWithVolume())
-	wantError(t, err, errkind.Refused, "", "cluster format 3")
-}
-
 func TestVolumeInRepeatedRequest(t *testing.T) {
-	f := newFixtureAt(t, store.FormatPlugins)
+	f := newFixtureWithCluster(t)
 	first := format(must(f.Deploy(withRequest(t, "a"), appWithVolume())).Changes)
 	if again := format(must(f.Deploy(withRequest(t, "a"), appWithVolume())).Changes); again != first {
 		t.Errorf("got %s, want %s", again, first)
@@ -50,7 +45,7 @@ func TestVolumeInRepeatedRequest(t *testing.T) {
 }
 
 func TestVolumeOutlivesItsStack(t *testing.T) {
-	f := newFixtureAt(t, store.FormatPlugins)
+	f := newFixtureWithCluster(t)
 	first := f.deploy(appWithVolume())
 	if got := format(first.Changes); !strings.Contains(got, "created volume shop_data") {
 		t.Fatalf("the changes are: %s", got)
@@ -91,7 +86,7 @@ func TestVolumeOutlivesItsStack(t *testing.T) {
 }
 
 func TestVolumeNeedsDeclaredSecret(t *testing.T) {
-	f := newFixtureAt(t, store.FormatPlugins)
+	f := newFixtureWithCluster(t)
 	f.data("foreign")
 	r := appWithVolume()
 	r.Volumes[0].Secrets[0].Secret = "foreign"

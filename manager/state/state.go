@@ -68,9 +68,9 @@ type Request struct {
 	// IsRetry is set if the caller got no answer to an earlier attempt with the same ID, which may therefore still arrive.
 	IsRetry bool
 
-	// KnownFormat is the newest cluster format whose fields the caller can express. An update keeps the stored fields of later formats.
-	// It is 0 for the managers themselves, which know all fields.
-	KnownFormat uint32
+	// IsUndeclared is set if the caller has not declared which cluster format it knows. An update then keeps the stored fields that such a
+	// caller may have dropped.
+	IsUndeclared bool
 	// FromSwarmKit is set if the caller knows only SwarmKit's fields. An update then keeps all stored fields that Holdfast has added.
 	FromSwarmKit bool
 
@@ -81,6 +81,9 @@ type Request struct {
 	// GoesBack is set if the request brings an earlier state back. A cluster that follows a Docker swarm accepts no other changes of the
 	// swarm's objects.
 	GoesBack bool
+
+	// PrecedesUpgrade is set if the changes are admitted even while the cluster waits for an upgrade.
+	PrecedesUpgrade bool
 
 	// Check is set if the caller has limited rights. The transaction fails with its error, before anything is proposed.
 	Check func(changes []Change) error

@@ -69,7 +69,6 @@ func (l *Log) levelName(ctx context.Context) string {
 	return "none"
 }
 
-
 // ring keeps the newest lines.
 type ring struct {
 	mu    sync.Mutex

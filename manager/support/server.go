@@ -20,6 +20,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/rpc/diagnosis"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/call"
 	"holdfast/manager/state"

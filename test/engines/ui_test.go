@@ -16,6 +16,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/testcluster"
 )
 
@@ -164,10 +165,13 @@ func (s pageSite) searchLogs() {
 	}
 }
 
-// Against a manager of an earlier release, each view works or says that the manager is too old.
+// During a rolling upgrade, each view works against a manager of the last release.
 func TestPageWithEarlierReleases(t *testing.T) {
 	t.Parallel()
 	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		if !release.IsLast {
+			prereq.Optional(t, "the page supports only the managers of the last release")
+		}
 		c := testcluster.Empty(t)
 		m := c.Add()
 		m.Program = release.Program(t)
@@ -187,15 +191,11 @@ func TestPageWithEarlierReleases(t *testing.T) {
 				t.Fatalf("ctl %s: %+v", strings.Join(args, " "), r)
 			}
 		}
-		changes := "created service"
-		if release.Format < 2 {
-			changes = "the manager is too old"
-		}
 		p := testcluster.OpenPage(t, "--socket", m.Endpoint())
 		for path, text := range map[string]string{
 			"": "shop_api", "services": "shop_api", "service?name=shop_api": "Networks shop_default", "stacks": "shop",
 			"stack?name=shop": "has changed since release 1", "nodes": "No engine has joined", "networks?text=shop": "shop_api",
-			"secrets": "shop_api", "configs": "shop_api", "resources?text=widget/": "No resource matches", "changes": changes,
+			"secrets": "shop_api", "configs": "shop_api", "resources?text=widget/": "No resource matches", "changes": "created service",
 			"volumes": "There are no cluster volumes", "compose?name=shop": "image: app", "logs?stack=shop": "No task has started",
 			"logs?service=shop_api": "No task has started", "do?action=restart&id=shop_api": "--force", "do?action=run&id=job": "--force",
 		} {

@@ -1,14 +1,16 @@
 package engines
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"iter"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -25,8 +27,8 @@ type upgrade struct {
 	probes   int
 }
 
-// TestUpgradeKeepsContainers goes from each release to this tree, back, forward again, and to the new format. The services are in
-// states that the two treat differently.
+// TestUpgradeKeepsContainers goes from each release to this tree while the format is held, back, forward again, and to the new format. The
+// services are in states that the two treat differently.
 func TestUpgradeKeepsContainers(t *testing.T) {
 	t.Parallel()
 	testcluster.ForEachRelease(t, upgradeKeepsContainers)
@@ -42,24 +44,37 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 	u := &upgrade{site: newSite(t, machines[:2]), from: from}
 	u.managers = newManagersWith(t, machines[2:], u.managerFlags())
 	u.join(machines[2], u.engines)
-	u.ctl("cluster update --hold-format")
+	u.releasedCtl("cluster update --hold-format")
 	u.populate()
 	before := u.started()
-	unchanged := func(when string) {
+	same := func(when string) {
 		t.Helper()
-		u.probe()
 		if now := u.started(); now != before {
 			t.Fatalf("%s, the containers are\n%s\nand were\n%s", when, now, before)
 		}
 	}
+	unchanged := func(when string) {
+		t.Helper()
+		u.probe()
+		same(when)
+	}
+
 	for _, program := range []string{present, release, present} {
-		for i := range u.managers.machines {
-			u.replace(i, program)
+		u.replace(0, program)
+		u.replace(1, program)
+		u.probe() // the cluster does not stop halfway
+		u.replace(2, program)
+
+		if awaitsUpgrade := program == present && from.Format < clusterformat.Oldest; awaitsUpgrade {
+			u.checkWaiting()
+			same("while the cluster awaits its upgrade")
+			continue
 		}
-		u.ctl("node drain --detach worker2")
+		u.releasedCtl("node drain --detach worker2")
 		unchanged("with " + filepath.Base(program))
 		u.checkFormatHeld()
 	}
+
 	u.ctl("cluster update --hold-format=false")
 	testcluster.Wait(t, "the new format", func(ctx context.Context) error {
 		r, err := u.managers.client.Cluster().Status(ctx, &holdfast.StatusRequest{})
@@ -73,9 +88,7 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 	u.managers.killLeader()
 	u.awaitAPI()
 	unchanged("after an election in the new format")
-	if len(u.fieldsOfFormat2()) == 0 || len(u.newerThan(2)) == 0 {
-		t.Error("nothing uses format 2, or nothing uses format 3")
-	}
+	u.checkNoNodeWasDown()
 
 	u.docker("service update --detach --update-delay 0s --update-monitor 1s rolling")
 	u.ctl("node drain --force worker2")
@@ -85,20 +98,45 @@ func upgradeKeepsContainers(t *testing.T, from testcluster.Release) {
 	u.await("rolling", observation{4, 2, "2 running/running, 2 shutdown/shutdown", "completed"})
 }
 
-// checkFormatHeld checks that nothing is stored which the release could not read.
+// checkFormatHeld checks that nothing is stored which the last release could not read.
 func (u *upgrade) checkFormatHeld() {
 	u.t.Helper()
-	if found := u.newerThan(u.from.Format); len(found) > 0 {
-		u.t.Fatalf("while the format is held, these use a newer one: %v", found)
+	ctx := testcluster.Context(u.t, within)
+	for _, table := range store.Tables() {
+		for o, err := range u.managers.client.List(ctx, table.Kind(), holdfast.Selector{}) {
+			if err = cmp.Or(err, clusterformat.Check(clusterformat.Oldest, o)); err != nil {
+				u.t.Fatalf("while the format is held, %v: %v", o, err)
+			}
+		}
 	}
-	if u.from.Format >= store.FormatSlots {
-		return
+}
+
+// checkWaiting checks that the cluster refuses writes. It keeps trying for longer than a node may be silent.
+func (u *upgrade) checkWaiting() {
+	u.t.Helper()
+	const longerThanSilence = 35 * time.Second
+	ticks := time.Tick(longerThanSilence / 7)
+	for range 7 {
+		if r := u.try("service rm pinned"); r.Code == 0 || !strings.Contains(r.Err, "which --hold-format prevents") {
+			u.t.Fatalf("a write while the cluster awaits its upgrade: %+v", r)
+		}
+		<-ticks
 	}
-	if r := u.try("node drain --force worker2"); r.Code == 0 || !strings.Contains(r.Err, "need cluster format 2") {
-		u.t.Fatalf("a forced drain in format 1: %+v", r)
-	}
-	if found := u.fieldsOfFormat2(); len(found) > 0 {
-		u.t.Fatalf("while the format is held, these use format 2: %v", found)
+}
+
+// checkNoNodeWasDown checks the history of the engines' nodes.
+func (u *upgrade) checkNoNodeWasDown() {
+	u.t.Helper()
+	ctx, c := testcluster.Context(u.t, within), u.managers.client
+	for n, err := range c.Nodes(ctx, nil) {
+		if err != nil {
+			u.t.Fatal(err)
+		}
+		for v, err := range c.History(ctx, &holdfast.HistoryRequest{Kind: holdfast.Kind_KIND_NODE, ID: n.ID}) {
+			if err != nil || (n.ManagerStatus == nil && v.Object.GetNode().GetStatus().State == api.NodeStatus_DOWN) {
+				u.t.Fatalf("in the history of node %s: %v, %v", n.ID, v, err)
+			}
+		}
 	}
 }
 
@@ -114,12 +152,12 @@ func (u *upgrade) populate() {
 	}
 	drain := func() { u.docker("node update --availability drain worker2") }
 	ended, done, working := "1 running/failed", "1 running/complete", "1 running/running"
-	if u.from.Format >= store.FormatSlots {
+	if u.from.Format >= 2 {
 		// Such a release reads the labels, evicts after a drain through Docker's API, and gives ended tasks SwarmKit's desired states.
 		// It takes only manager and worker as a role.
 		delete(running, "by-role")
 		running["labelled"] = onSteady + "--label holdfast.replace-after=never --label holdfast.sticky=true"
-		drain = func() { u.ctl("node drain --detach worker2") }
+		drain = func() { u.releasedCtl("node drain --detach worker2") }
 		ended, done, working = "1 shutdown/failed", "1 complete/complete", "1 complete/running"
 	}
 	for name, flags := range running {
@@ -189,44 +227,11 @@ func (u *upgrade) ctl(args string) {
 	}
 }
 
-// fieldsOfFormat2 returns the objects that have something of format 2.
-func (u *upgrade) fieldsOfFormat2() []any {
-	ctx, c := testcluster.Context(u.t, within), u.managers.client
-	return slices.Concat(
-		matching(u.t, c.Nodes(ctx, nil), func(n *api.Node) bool {
-			return n.Spec.Drain != nil || n.Status.Since != nil || n.Status.HeartbeatPeriod != nil
-		}),
-		matching(u.t, c.Services(ctx, nil), func(s *api.Service) bool {
-			return s.Spec.Sticky || len(s.Homes) > 0 || s.UpdateStatus.GetProgress() != nil || s.UpdateStatus.GetPausedByUser()
-		}),
-		matching(u.t, c.Tasks(ctx, nil), func(t *api.Task) bool {
-			return t.SlotState != nil || t.AssignedAt != nil || t.DesiredState == api.TaskState_COMPLETE
-		}),
-	)
-}
-
-// newerThan returns the objects that have a field which a format lacks.
-func (u *upgrade) newerThan(format uint32) []any {
-	ctx, c, newer := testcluster.Context(u.t, within), u.managers.client, clusterformat.NewerThan(format)
-	var found []any
-	for _, table := range store.Tables() {
-		found = append(found, matching(u.t, c.List(ctx, table.Kind(), holdfast.Selector{}), func(o *holdfast.Object) bool {
-			_, isNewer := newer.FirstSetIn(o)
-			return isNewer
-		})...)
+// releasedCtl runs a command with the ctl of the release.
+func (u *upgrade) releasedCtl(args string) {
+	u.t.Helper()
+	all := strings.Fields("--socket " + strings.Join(u.managers.sockets, ",") + " " + args)
+	if out, err := exec.CommandContext(u.t.Context(), u.from.Ctl(u.t), all...).CombinedOutput(); err != nil {
+		u.t.Fatalf("ctl %s of release %s: %v: %s", args, u.from.Number, err, out)
 	}
-	return found
-}
-
-func matching[T any](t *testing.T, list iter.Seq2[T, error], matches func(T) bool) (found []any) {
-	t.Helper()
-	for o, err := range list {
-		if err != nil {
-			t.Fatal(err)
-		}
-		if matches(o) {
-			found = append(found, o)
-		}
-	}
-	return found
 }

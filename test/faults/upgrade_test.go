@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -12,128 +12,162 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )
 
-const nextFormat = store.Format + 1
-
-// buildNext builds a "next version" of managerd: it has a new format, which extensions need, and creates some
-// extensions.
-func buildNext(t *testing.T) string {
-	t.Helper()
-	writer, err := os.ReadFile("testdata/extra_writer.go.txt")
-	if err != nil {
-		t.Fatal(err)
+// startRelease starts a cluster with some managers of a release.
+func startRelease(t *testing.T, release testcluster.Release, managers int) *testcluster.Cluster {
+	c := testcluster.Empty(t)
+	for range managers {
+		m := c.Add()
+		m.Program = release.Program(t)
+		m.Start()
 	}
-	return testcluster.BuildEdited(t,
-		testcluster.Edit{File: "manager/state/store/format.go", Old: "const Format = ", New: "const Format = 1 + "},
-		testcluster.Edit{
-			File: "internal/model/kinds/extension.go",
-			Old:  "	UniqueNames: true,\n", New: fmt.Sprintf("	UniqueNames: true, Since: %d,\n", nextFormat),
-		},
-		testcluster.Edit{File: "manager/extra.go", New: string(writer)},
-		testcluster.Edit{
-			File: "manager/mode.go", Old: "	always := []leader.Task{\n",
-			New: "	always := []leader.Task{\n		extras{m},\n",
-		})
+	return c
 }
 
-// TestUpgrade replaces the members one at a time by the next version, under load, and back again while the
-// format is held. Objects that need the new format must be refused until all members can read it. After that,
-// the old version must no longer start.
-func TestUpgrade(t *testing.T) {
-	testcluster.OnlyIfWide(t) // it compiles most of the manager once more
-	next := buildNext(t)
-	c := testcluster.New(t, 3)
-	c.Configure(func(s *api.ClusterSpec) {
-		s.HoldFormat = true
-		s.Raft.SnapshotInterval, s.Raft.LogEntriesForSlowFollowers = 50, 10
-	})
-	w := newWriter(c)
-	stop := w.start(t, "s", 4)
-	defer stop()
-	present := c.Members[0].Program
-	for _, program := range []string{next, present, next} {
-		for _, m := range c.Members {
-			m.Stop()
-			m.Program = program
-			m.Start()
-		}
-		w.wait(t, w.acknowledged()+50)
-		if program == next {
-			testcluster.Wait(t, "a refused write", logged(c, fmt.Sprint(`msg=extra err="extensions need cluster format `, nextFormat)))
-		}
-	}
-	if format, reads := formats(t, c); format != store.Format || reads != nextFormat {
-		t.Errorf("the format is %d, and all members read up to %d; want %d and %d", format, reads, store.Format, nextFormat)
-	}
-	if r := c.Ctl("cluster", "update", "--hold-format=false"); r.Code != 0 {
-		t.Fatalf("%+v", r)
-	}
-	testcluster.Wait(t, "a write in the new format", logged(c, "msg=extra err=<nil>"))
+// restartWith restarts a manager with another program. The empty one is that of this tree.
+func restartWith(m *testcluster.Member, program string) {
+	m.Stop()
+	m.Program = program
+	m.Start()
+}
 
+// TestRollingUpgrade replaces the managers of each release one at a time, under load. The cluster accepts writes after each step, and
+// loses none. From the last release, it first goes there and back while the format is held.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		c := startRelease(t, release, 3)
+		canHold := release.Format >= clusterformat.Oldest
+		c.Configure(func(s *api.ClusterSpec) {
+			s.HoldFormat = canHold
+			s.Raft.SnapshotInterval, s.Raft.LogEntriesForSlowFollowers = 50, 10
+		})
+		w := newWriter(c)
+		stop := w.start(t, "s", 4)
+		defer stop()
+
+		programs := []string{""}
+		if canHold {
+			programs = []string{"", release.Program(t), ""}
+		}
+		for _, program := range programs {
+			for _, m := range c.Members {
+				if format := formatOf(t, c); format != release.Format {
+					t.Fatalf("before the end of the upgrade, the format has changed from %d to %d", release.Format, format)
+				}
+				restartWith(m, program)
+				w.wait(t, w.acknowledged()+20)
+			}
+		}
+		must(t, c, "cluster", "update", "--hold-format=false")
+		awaitFormat(t, c)
+
+		stop()
+		if others := checkServices(t, c.CheckSame(), w.services()); others > w.unknown() {
+			t.Errorf("%d unacknowledged services, but only %d unknown outcomes", others, w.unknown())
+		}
+		checkReleaseIsRefused(t, c, release)
+	})
+}
+
+// checkReleaseIsRefused checks that a release's manager does not start in an upgraded cluster, and that its ctl writes only
+// if its format is still supported.
+func checkReleaseIsRefused(t *testing.T, c *testcluster.Cluster, release testcluster.Release) {
 	old := c.Followers()[0]
 	old.Stop()
 	before := hashFiles(t, old.StateDir)
-	p := testcluster.StartProgram(t, present, old.Name, old.Flags()...)
+	p := testcluster.StartProgram(t, release.Program(t), old.Name, old.Flags()...)
 	code, err := p.WaitExit(testcluster.Timeout)
-	text, textErr := p.ErrorMessage()
-	if err != nil || textErr != nil || code != 1 || !strings.Contains(text, fmt.Sprint("uses format ", nextFormat)) {
-		t.Errorf("the old version: exit code %d, %v; error message %q, %v", code, err, text, textErr)
+	if err != nil || code != 1 || !strings.Contains(p.Stderr(), "uses format ") {
+		t.Errorf("the old version: exit code %d, %v; %s", code, err, p.Stderr())
 	}
 	if after := hashFiles(t, old.StateDir); fmt.Sprint(after) != fmt.Sprint(before) {
-		t.Error("the old version changed a state folder whose format it cannot read")
+		t.Error("the old version changed a state directory whose format it cannot read")
 	}
-	w.wait(t, w.acknowledged()+200) // enough for snapshots that contain the new kind
 	old.Start()
-	stop()
-	if others := checkServices(t, c.CheckSame(), w.services()); others > w.unknown() {
-		t.Errorf("%d unacknowledged services, but only %d unknown outcomes", others, w.unknown())
-	}
-	joiner := c.Add()
-	joiner.Program = present
-	joiner.Launch()
-	code, err = joiner.Process.WaitExit(testcluster.Timeout)
-	if code != 1 || err != nil || !strings.Contains(joiner.Process.Stderr(), fmt.Sprint("format is ", nextFormat)) {
-		t.Errorf("the old version joins: exit code %d, %v", code, err)
+
+	const firstFormatInHeaders = 3
+	isOutdated := release.Format >= firstFormatInHeaders && release.Format < clusterformat.Oldest
+	ctl := exec.CommandContext(t.Context(), release.Ctl(t), "--socket", old.Endpoint(), "network", "create", "by-old-ctl")
+	if out, err := ctl.CombinedOutput(); (err != nil) != isOutdated || strings.Contains(string(out), "too old to write") != isOutdated {
+		t.Errorf("the old ctl: %v: %s", err, out)
 	}
 }
 
-// TestFormatWaitsForAll upgrades from each release without holding the format. One old manager keeps it back, also while it is stopped.
+// One manager of the last release keeps the format back, also while it is stopped.
 func TestFormatWaitsForAll(t *testing.T) {
 	t.Parallel()
-	testcluster.ForEachRelease(t, formatWaitsForAll)
+	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		if release.Format < clusterformat.Oldest {
+			prereq.Optional(t, "a cluster in this format does not wait for a stopped manager")
+		}
+		c := startRelease(t, release, 1)
+		old := c.Members[0]
+		c.Add().Start()
+		c.Add().Start()
+		for _, step := range []func(){old.Stop, old.Start, old.Stop} { // the first makes a new manager lead
+			step()
+			c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval++ }) // the leader looks at the format again
+			if format := formatOf(t, c); format != release.Format {
+				t.Fatalf("with an old manager, the format has changed from %d to %d", release.Format, format)
+			}
+		}
+
+		old.Program = ""
+		old.Start()
+		awaitFormat(t, c)
+	})
 }
 
-func formatWaitsForAll(t *testing.T, release testcluster.Release) {
-	c := testcluster.Empty(t)
-	old := c.Add()
-	old.Program = release.Program(t)
-	old.Start()
-	c.Add().Start()
-	c.Add().Start()
-	for _, step := range []func(){old.Stop, old.Start, old.Stop} { // the first makes a new manager lead
-		step()
-		c.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval++ }) // the leader looks at the format again
-		if format, _ := formats(t, c); format != release.Format {
-			t.Fatalf("with an old manager, the format has changed from %d to %d", release.Format, format)
+// A held cluster in a format that this tree cannot run serves reads, says what it waits for, and lets a dead member be removed. Its
+// migration then outlasts the death of its leader.
+func TestHeldClusterAwaitsItsUpgrade(t *testing.T) {
+	t.Parallel()
+	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
+		if release.Format >= clusterformat.Oldest {
+			prereq.Optional(t, "a cluster in this format works as usual")
 		}
-	}
-	old.Program = ""
-	old.Start()
-	awaitFormat(t, c)
+		c := startRelease(t, release, 4)
+		must(t, c, "service", "create", "--detach", "--name", "web", "app:1")
+		c.Configure(func(s *api.ClusterSpec) { s.HoldFormat = true })
+		dead := c.Members[3]
+		dead.Stop()
+		for _, m := range c.Members[:3] {
+			restartWith(m, "")
+		}
+
+		const advice = "ctl cluster update --hold-format=false"
+		if r := c.Ctl("service", "rm", "web"); r.Code != 6 || !strings.Contains(r.Err, advice) {
+			t.Errorf("a write: %+v", r)
+		}
+		if r := c.Ctl("cluster", "status"); !strings.Contains(r.Err, "accepts no writes") || !strings.Contains(r.Err, advice) {
+			t.Errorf("the status: %+v", r)
+		}
+		must(t, c, "service", "inspect", "web")
+		must(t, c, "member", "rm", dead.Name)
+
+		must(t, c, strings.Fields(advice)[1:]...)
+		leader := c.Leader()
+		leader.Kill()
+		must(t, c, "service", "scale", "--detach", "web=2")
+		leader.Start()
+		awaitFormat(t, c)
+	})
 }
 
 // Releases before 0.4.0 accepted one name twice in a kind of resource, if the kind was spelled in two ways.
 func TestUpgradeWithDuplicateResources(t *testing.T) {
 	t.Parallel()
 	testcluster.ForEachRelease(t, func(t *testing.T, release testcluster.Release) {
-		if release.Format >= store.FormatResources {
+		if release.Format >= 3 {
 			prereq.Optional(t, "this release refuses such names")
 		}
-		c := startRelease(t, release)
+		c := startRelease(t, release, 1)
 		m, ctx := c.Members[0], testcluster.Context(t, time.Minute)
 		control := m.Client().Control()
 		_, err := control.CreateExtension(ctx, &api.CreateExtensionRequest{Annotations: &api.Annotations{Name: "widget"}})
@@ -145,9 +179,7 @@ func TestUpgradeWithDuplicateResources(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.Stop()
-		m.Program = ""
-		m.Start()
+		restartWith(m, "")
 		awaitFormat(t, c)
 
 		widgets := openTable[any](t, m.Client(), "widget")
@@ -170,35 +202,19 @@ func TestUpgradeWithDuplicateResources(t *testing.T) {
 func awaitFormat(t *testing.T, c *testcluster.Cluster) {
 	t.Helper()
 	testcluster.Wait(t, "the newest format", func(context.Context) error {
-		if format, _ := formats(t, c); format != store.Format {
+		if format := formatOf(t, c); format != store.Format {
 			return fmt.Errorf("it is %d", format)
 		}
 		return nil
 	})
 }
 
-// logged returns a check that a running member has logged a text.
-func logged(c *testcluster.Cluster, text string) func(context.Context) error {
-	return func(context.Context) error {
-		for _, m := range c.Running() {
-			if strings.Contains(m.Process.Stderr(), text) {
-				return nil
-			}
-		}
-		return errors.New("no member has logged " + text)
-	}
-}
-
-// formats returns the cluster's format and the newest format that all members can read.
-func formats(t *testing.T, c *testcluster.Cluster) (format, reads uint32) {
+// formatOf returns the cluster's format.
+func formatOf(t *testing.T, c *testcluster.Cluster) uint32 {
 	t.Helper()
 	st, err := c.Client(c.Running()...).Cluster().Status(testcluster.Context(t, testcluster.Timeout), &holdfast.StatusRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	reads = st.Members[0].Format
-	for _, m := range st.Members {
-		reads = min(reads, m.Format)
-	}
-	return st.Format, reads
+	return st.Format
 }

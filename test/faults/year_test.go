@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/ca"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/recovery/backupfile"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/internal/version"
@@ -31,10 +32,10 @@ func TestThirdYear(t *testing.T) {
 }
 
 func thirdYear(t *testing.T, from testcluster.Release) {
-	release, y := from.Program(t), newYear(t)
+	y := newYear(t)
 	for range 3 {
 		m := y.add()
-		m.Program = release
+		m.Program = from.Program(t)
 		m.Start()
 	}
 	y.Configure(func(s *api.ClusterSpec) { s.Raft.SnapshotInterval = 200 })
@@ -49,7 +50,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 		name string
 		play func(stopLoad func())
 	}{
-		{"an upgrade", func(func()) { y.upgrade(release, from.Number) }},
+		{"an upgrade", func(func()) { y.upgrade(from) }},
 		{"the task limit is raised", func(func()) { y.raiseLimit() }},
 		{"a manager is lost", func(func()) { y.replace() }},
 		{"a disk is wiped", func(func()) { y.heal() }},
@@ -86,11 +87,17 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 	}
 }
 
-// upgrade goes from a release to this tree, back, and forward again.
-func (y *year) upgrade(release, number string) {
-	y.ctl("ctl cluster update --hold-format")
-	present := version.Read().Version
-	for _, to := range []struct{ program, version string }{{"", present}, {release, number}, {"", present}} {
+// upgrade goes from a release to this tree. If this tree runs the release's format, it first goes there and back while that is held.
+func (y *year) upgrade(from testcluster.Release) {
+	type build struct{ program, version string }
+	present := build{"", version.Read().Version}
+	steps := []build{present}
+	if from.Format >= clusterformat.Oldest {
+		y.ctl("ctl cluster update --hold-format")
+		steps = []build{present, {from.Program(y.t), from.Number}, present}
+	}
+
+	for _, to := range steps {
 		for _, m := range y.Members {
 			m.Stop()
 			m.Program = to.program

@@ -37,7 +37,6 @@ func TestPackageUnderSystemd(t *testing.T) {
 		{"a manager that is ordered after Docker", managerAfterDocker},
 		{"a locked boot", lockedBoot},
 		{"upgrade", upgrade},
-		{"a manager of the earlier release", earlierManager},
 		{"purge", purge},
 	} {
 		t.Log(step.name)
@@ -171,17 +170,6 @@ func upgrade(m *machine) {
 		m.t.Fatal("needrestart ignores the manager even without the override, so this test proves nothing")
 	}
 	m.run(`systemctl start holdfast; ctl config ls`, "first", "rotated")
-}
-
-// earlierManager checks that no SIGHUP is sent to a process that the unit of release 0.3.0 has started, because it would end.
-func earlierManager(m *machine) {
-	m.run(`mkdir /run/systemd/system/holdfast.service.d; cd /run/systemd/system/holdfast.service.d
-		printf '[Service]\nUnsetEnvironment=HOLDFAST_HANDLES_SIGHUP\n' >earlier.conf; systemctl daemon-reload; systemctl restart holdfast
-		rm earlier.conf; systemctl daemon-reload`)
-	pid := m.run(mainPID)
-	m.run(`echo data | ctl config create earlier -; logrotate --force /etc/logrotate.d/holdfast; systemctl reload holdfast || echo refused
-		echo data | ctl config create later -; test ! -e /var/log/holdfast/audit.log`, "refused\n")
-	wantPID(m, pid)
 }
 
 func purge(m *machine) {

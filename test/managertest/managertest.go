@@ -25,6 +25,7 @@ import (
 	"holdfast/ca"
 	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/model/id"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/controllers"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/leader"
@@ -71,18 +72,11 @@ type process struct {
 // New founds a cluster with some engines that have joined, and starts its manager. The manager stops when the test ends.
 func New(t testing.TB, engines ...string) *Manager {
 	t.Helper()
-	return NewInFormat(t, store.Format, engines...)
-}
-
-// NewInFormat is like New, but the cluster has the given format until Upgrade is called. The format must be at least 4.
-func NewInFormat(t testing.TB, format uint32, engines ...string) *Manager {
-	t.Helper()
-	return NewWith(t, Options{Format: format, Engines: engines})
+	return NewWith(t, Options{Engines: engines})
 }
 
 // Options describes a cluster.
 type Options struct {
-	Format  uint32
 	Engines []string // their hostnames
 
 	// Managers has the hostnames of the members, the leader first. Only their records exist. The default is one, with the name "manager".
@@ -145,7 +139,7 @@ func repeatableIDs(clock func() time.Time) func() string {
 func found(tx *store.Tx, o Options) error {
 	spec := rules.DefaultClusterSpec()
 	spec.Controllers = true
-	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: o.Format, Spec: spec})
+	_, err := store.Clusters.Create(tx, &api.Cluster{ID: ClusterID, Format: store.Format, Spec: spec})
 
 	nodes := managerNodes(o)
 	for _, name := range o.Engines {
@@ -225,13 +219,27 @@ func (m *Manager) Elect() {
 	}
 }
 
-// Upgrade does what the end of a rolling upgrade does: a new leader raises the cluster's format to the newest one.
-func (m *Manager) Upgrade() {
+// DropVerdicts leaves the services as a migration of old data does: without verdicts, and with a new leader.
+func (m *Manager) DropVerdicts() {
 	m.Elect()
+	editAll(m, store.Services, func(s *api.Service) { s.Verdict = nil })
+}
+
+// DropUndoRecords leaves the releases as a migration of old data does: without records of what they have changed.
+func (m *Manager) DropUndoRecords() {
+	editAll(m, store.Releases, func(r *api.Release) { r.Undo = nil })
+}
+
+func editAll[T kinds.Typed[T]](m *Manager, table *store.Table[T], edit func(T)) {
 	_, err := m.store.Update(m.t.Context(), func(tx *store.Tx) error {
-		c := store.ClusterOf(tx).Copy()
-		c.Format = store.Format
-		_, err := store.Clusters.Update(tx, c)
+		all, err := table.FindAll(tx, store.All())
+		for _, o := range all {
+			o = o.Copy()
+			edit(o)
+			if _, err := table.Update(tx, o); err != nil {
+				return err
+			}
+		}
 		return err
 	})
 	m.check(err)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
@@ -113,9 +112,7 @@ func count(before, after store.ReadTx) string {
 		}
 		// Only tasks that run may stay beside a new one, and those that bring the slot back to its data if their node returns.
 		isOnItsWay := func(o *api.Task) bool {
-			// Format 1 keeps the home in the leader's memory.
-			mayBeAtHome := o.SlotState.GetHome() == o.NodeID || store.FormatOf(after) < store.FormatSlots && task.HasLocalVolume(&o.Spec)
-			awaitsItsHome := mayBeAtHome && store.Nodes.Get(after, o.NodeID).GetStatus().State == api.NodeStatus_DOWN
+			awaitsItsHome := o.SlotState.GetHome() == o.NodeID && store.Nodes.Get(after, o.NodeID).GetStatus().State == api.NodeStatus_DOWN
 			return o.ID != t.ID && o.Status.State != api.TaskState_RUNNING && !awaitsItsHome
 		}
 		if slices.ContainsFunc(places[place(t)], isOnItsWay) {
@@ -161,11 +158,9 @@ func isSentBack(tx store.ReadTx, t *api.Task) bool {
 
 // yieldsToItsHome reports whether a task has stood in for one that gets the slot back, because the node with the data has returned.
 func yieldsToItsHome(tx store.ReadTx, t *api.Task) bool {
-	firstWins := servicespec.FirstHomeWins(store.ClusterOf(tx), store.Services.Get(tx, t.ServiceID))
 	return slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
 		isOlder := o.Meta.CreatedVersion.Index < t.Meta.CreatedVersion.Index
-		isAtFirstHome := firstWins && o.NodeID == o.SlotState.GetHome()
-		isWithTheData := o.NodeID != t.NodeID && (o.NodeID == t.SlotState.GetHome() || isAtFirstHome)
+		isWithTheData := o.NodeID != t.NodeID && o.NodeID == t.SlotState.GetHome()
 		return task.Current(o) && isOlder && isWithTheData && !isDown(store.Nodes.Get(tx, o.NodeID))
 	})
 }

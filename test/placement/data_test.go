@@ -32,12 +32,9 @@ func runLocalData(t testing.TB, pick func(n int) int) (failed string) {
 	return runWith(t, steps, pick, withVolume, (*world).happen)
 }
 
-// serving returns the tasks that do the work of slots with local data, in a cluster that records what they leave.
+// serving returns the tasks that do the work of slots with local data.
 func (w *world) serving() (all []*api.Task) {
 	tx := w.store.Root()
-	if !w.past.recordsData {
-		return nil
-	}
 	for _, s := range w.services() {
 		for _, t := range localdata.Newest(find(tx, store.ByServiceID(s.ID))) {
 			if localdata.HasHomes(&s.Spec) && task.Wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) {
@@ -61,7 +58,7 @@ func (w *world) checkData() {
 				w.fail("data: a task that does not see its slot's data is reported: it is on %s, and not with %s", node, describe(t))
 			}
 		}
-		if writer := w.past.writers[slot]; writer.GetMeta().CreatedVersion.Index > t.Meta.CreatedVersion.Index && !w.past.firstHomeWins {
+		if writer := w.past.writers[slot]; writer.GetMeta().CreatedVersion.Index > t.Meta.CreatedVersion.Index {
 			w.fail("data: newer data wins: %s\nhas taken the slot back from %s", describe(t), describe(writer))
 		}
 	}

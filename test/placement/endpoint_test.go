@@ -131,16 +131,13 @@ func (w *world) endpointRules() []check {
 	}
 }
 
-// protected returns the tasks on nodes whose endpoints the cluster's format protects.
+// protected returns the tasks on nodes.
 func protected(tx store.ReadTx) []*api.Task {
-	return slices.DeleteFunc(find(tx, store.All()), func(t *api.Task) bool { return !onNode(t) || t.AssignedAt == nil })
+	return slices.DeleteFunc(find(tx, store.All()), func(t *api.Task) bool { return !onNode(t) })
 }
 
 // balancers checks what engines make of the tasks: a load balancer for each service and list of ports, with an address of its own.
 func (w *world) balancers(_, after store.ReadTx) string {
-	if w.past.upgraded {
-		return ""
-	}
 	users, addresses := map[string]string{}, map[string]string{}
 	for _, t := range protected(after) {
 		for _, ip := range t.Endpoint.GetVirtualIPs() {
@@ -208,7 +205,7 @@ func sharesNetworkName(a, b *api.Task) bool {
 func (w *world) sameEndpoint(_, after store.ReadTx) string {
 	for _, t := range protected(after) {
 		s := store.Services.Get(after, t.ServiceID)
-		if s == nil || w.past.upgraded || !wanted(t) {
+		if s == nil || !wanted(t) {
 			continue
 		}
 

@@ -102,9 +102,6 @@ func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 // are in. The exceptions are what the user has chosen, and specs that cannot run.
 func (w *world) checkServed() {
 	tx := w.store.Root()
-	if store.FormatOf(tx) < store.FormatCanaries {
-		return
-	}
 	for _, s := range w.services() {
 		if servicespec.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
 			continue

@@ -35,7 +35,6 @@ func mutants() []mutant {
 		never("changes of tasks are missed", c+"concerned.go", `t.ServiceID != ""`),
 		never("a delay never ends", c+"agenda.go", `!r.Next.IsZero()`),
 		never("a removed service is not waited for", c+"view.go", `in.Service.Spec.NodeLoss.GetWait()`),
-		never("format 1 stores the progress", c+"write.go", `p.view.format < store.FormatSlots && status != nil`),
 
 		never("a new task does not wait for the old one", r+"start.go", `!g.clock.passed(g.clock.killedBy(other))`),
 		never("a successor may start on the lost node", r+"start.go", `!task.Assigned(t.Task)`),
@@ -46,7 +45,7 @@ func mutants() []mutant {
 		always("attempts are not counted", r+"restart.go", `t.SlotState.Attempts < policy.MaxAttempts`),
 		never("what is done is done again", r+"restart.go", `condition == api.RestartPolicy_ON_FAILURE`),
 		never("a job without restarts runs twice", r+"restart.go", `s.isJob() && t.restartCondition() == api.RestartPolicy_NONE`),
-		always("an ended task stays desired", r+"edit.go", `!e.format.storesSlotState()`),
+		always("an ended task stays desired", r+"edit.go", `e.spec.isJob() && task.Complete(t.Task)`),
 		always("the tasks of lost nodes stay", r+"outage.go", `o.spec.isGlobal() || sticks`),
 		always("start-first wins over never", r+"rollout.go", `!spec.exclusive()`),
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs() || successor.hasDoneItsWork()`),
@@ -90,10 +89,10 @@ func localDataMutants() []mutant {
 		never("a restore moves a slot from its data", "rules/refound.go", `kinds.IsWorker(n)`),
 		always("a slot waits for a home that it has left", r+"handover.go", `!hasMovedOn`),
 		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
-		never("left data is not reported", r+"left_data.go", `f.storesLeftData()`),
+		never("left data is not reported", r+"left_data.go", `localdata.Matters(&s.Spec)`),
 		always("left data is forgotten when the new node is the home", r+"left_data.go", `t.NodeID == data.id`),
 		never("the second copy of a slot that returns is not reported", r+"handover.go", `!incumbent.Moves`),
-		always("a node that returns hides newer data", r+"home.go", `h.firstWins`),
+		always("a node that returns hides newer data", r+"home.go", `!h.hasTheData(incumbent)`),
 	}
 }
 

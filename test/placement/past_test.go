@@ -12,8 +12,6 @@ import (
 
 // past is what the simulation has seen. The rules are checked against it, and not against the state that the reconciler stores.
 type past struct {
-	upgraded bool // the cluster began with format 1, where an election loses some state
-
 	released, stopped map[string]time.Time // when tasks were told to start, and to stop
 	down              map[string]time.Time // when nodes went down last
 	homes             map[string][]string  // by slot: the nodes that may count as its home
@@ -23,12 +21,10 @@ type past struct {
 	served            map[string]bool      // by slot
 	portClaimed       map[string]bool      // by task: another service has asked for one of its ports
 
-	recordsData   bool                 // the cluster began with the format that records left data
-	firstHomeWins bool                 // its services are from before that format
-	data          map[string][]string  // by slot: the nodes with data that no user has given up
-	writers       map[string]*api.Task // by slot: the last task whose data counts
-	chosen        map[string]bool      // by slot: a user has chosen its home
-	relieved      map[string]bool      // by task: it was stopped in favor of another that ran, or of earlier data
+	data     map[string][]string  // by slot: the nodes with data that no user has given up
+	writers  map[string]*api.Task // by slot: the last task whose data counts
+	chosen   map[string]bool      // by slot: a user has chosen its home
+	relieved map[string]bool      // by task: it was stopped in favor of another that ran, or of earlier data
 }
 
 // failures are those of one slot with one version of its service.
@@ -102,10 +98,6 @@ func (w *world) rememberHomes(before, after store.ReadTx) {
 		}
 		homes := w.past.homes[slot]
 		if t.RunningAt == nil || old == nil || !wanted(old) || isMovingOut(after, t) {
-			continue
-		}
-		// If a slot is scaled away in the middle of a move, only the formats with FormerHome know where it was.
-		if !wanted(t) && isMovingOut(before, old) && !w.past.recordsData {
 			continue
 		}
 		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }

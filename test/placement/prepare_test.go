@@ -15,7 +15,7 @@ func preparesFirst(before, after store.ReadTx) string {
 		name, was := s.Spec.Annotations.Name, store.Services.Get(before, s.ID)
 		takesBack := was.UpdateStatus.GetState() >= api.UpdateStatus_ROLLBACK_STARTED || servicespec.AsksForRolledOut(was)
 		mayBlock := name == wired || name == rewired || len(task.ClusterMounts(&s.Spec.Task)) > 0
-		if takesBack || mayBlock || store.FormatOf(before) < store.FormatPreparation {
+		if takesBack || mayBlock {
 			continue
 		}
 		isFarEnough := func(o *api.Task) bool {

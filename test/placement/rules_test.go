@@ -23,7 +23,6 @@ func (w *world) rules() []check {
 		{"time: no unrelated change moves a timer", keepsTimers},
 		{"placement: each task has a GPU of its own", ownGPUs},
 		{"jobs: a task starts with the present spec", startsWithSpec},
-		{"an older format stores no new field", keepsFormat},
 	}
 }
 
@@ -110,7 +109,7 @@ func (w *world) returnsHome(before, after store.ReadTx) string {
 	for _, t := range find(after, store.ByTaskState(api.TaskState_ASSIGNED)) {
 		s, homes := store.Services.Get(after, t.ServiceID), w.past.homes[place(t)]
 		isNew := !onNode(store.Tasks.Get(before, t.ID))
-		if !isNew || w.past.upgraded || w.past.chosen[place(t)] || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
+		if !isNew || w.past.chosen[place(t)] || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
 			continue
 		}
 		if t.SlotState.GetLeavesHome() && t.SlotState.Crashes >= 5 && !s.Spec.Sticky && t.Slot != 0 {
@@ -140,7 +139,7 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 			delete(w.past.failures, place(t))
 			continue
 		}
-		if w.past.upgraded || failed.version != attempt(t) || isRetry {
+		if failed.version != attempt(t) || isRetry {
 			continue
 		}
 		policy := servicespec.WithDefaults(&api.Service{Spec: api.ServiceSpec{Task: t.Spec}}).Spec.Task.Restart
@@ -160,7 +159,7 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 // followsCanceledMove reports whether a task that was to leave its node gets its slot back in the same revision in which the slot has its
 // turn in an update. If there is a revision in between, remember sees the running task, and forgets the failures then.
 func followsCanceledMove(before, after store.ReadTx, t *api.Task) bool {
-	incumbent := replacedBy(before, after, t)
+	incumbent := store.Tasks.Get(before, t.SlotState.GetReplaces())
 	if incumbent == nil {
 		return false
 	}
@@ -170,21 +169,6 @@ func followsCanceledMove(before, after store.ReadTx, t *api.Task) bool {
 		isSuccessor := place(other) == place(t) && other.ID > incumbent.ID && other.DesiredState < api.TaskState_SHUTDOWN
 		return isSuccessor && other.SlotState.GetReplaces() == "" && other.Meta.CreatedVersion.Index < nodeChanged
 	})
-}
-
-// replacedBy returns the running task whose slot a new task gets in a stop-first update, or nil.
-func replacedBy(before, after store.ReadTx, t *api.Task) *api.Task {
-	if store.FormatOf(before) >= store.FormatPreparation {
-		return store.Tasks.Get(before, t.SlotState.GetReplaces())
-	}
-
-	// The earlier formats do not store that. They stop the old task in the revision that creates the new one.
-	for old := range replaced(before, after) {
-		if place(old) == place(t) {
-			return old
-		}
-	}
-	return nil
 }
 
 func (w *world) updatesAreTrue(before, after store.ReadTx) string {
@@ -242,45 +226,6 @@ func startsWithSpec(before, after store.ReadTx) string {
 	for t, s := range releases(before, after) {
 		if t.JobIteration != nil && !t.Spec.Equal(&s.Spec.Task) {
 			return describe(t)
-		}
-	}
-	return ""
-}
-
-func keepsFormat(_, after store.ReadTx) string {
-	for _, t := range find(after, store.All()) {
-		if t.SlotState.GetReplaces() != "" && store.FormatOf(after) < store.FormatPreparation {
-			return "a field of format 5, in " + describe(t)
-		}
-		isNew := t.SlotState.GetFormerHome() != nil || len(store.Services.Get(after, t.ServiceID).GetLeftData()) > 0
-		if isNew && store.FormatOf(after) < store.FormatLeftData {
-			return "a field of format 4, in " + describe(t) + " or its service"
-		}
-	}
-	if store.FormatOf(after) >= store.FormatCanaries {
-		return ""
-	}
-	for _, t := range find(after, store.All()) {
-		s, state := store.Services.Get(after, t.ServiceID), t.SlotState
-		u := s.GetUpdateStatus()
-		ofService := s.GetRolledOut() != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetProgress().GetStalled()
-		if ofService || state.GetHomeHostname() != "" || state.GetLeftVolumeOn() != "" || state.GetDataUntried() || state.GetLeavesHome() {
-			return "a field of format 3, in " + describe(t) + " or its service"
-		}
-	}
-	return keepsFormat1(after)
-}
-
-func keepsFormat1(after store.ReadTx) string {
-	if store.FormatOf(after) >= store.FormatSlots {
-		return ""
-	}
-	for _, t := range find(after, store.All()) {
-		s, n := store.Services.Get(after, t.ServiceID), store.Nodes.Get(after, t.NodeID)
-		if t.SlotState != nil || t.AssignedAt != nil || t.DesiredState == api.TaskState_COMPLETE ||
-			s.GetUpdateStatus().GetProgress() != nil || s.GetHomes() != nil ||
-			n != nil && (n.Status.Since != nil || n.Status.HeartbeatPeriod != nil || n.Spec.Drain != nil) {
-			return "in the service or the node of " + describe(t)
 		}
 	}
 	return ""

@@ -3,7 +3,6 @@ package placement
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -21,9 +20,9 @@ func (w *world) missing() string {
 			return "there is no service for " + describe(t)
 		case !wanted(t) && !ended(t):
 			return "this should have ended: " + describe(t)
-		case ended(t) && t.DesiredState <= api.TaskState_RUNNING && store.FormatOf(tx) >= store.FormatSlots:
+		case ended(t) && t.DesiredState <= api.TaskState_RUNNING:
 			return "this has ended for good, and should have SwarmKit's desired state: " + describe(t)
-		case wanted(t) && t.Status.State != api.TaskState_RUNNING && !saysWhy(tx, t):
+		case wanted(t) && t.Status.State != api.TaskState_RUNNING && !saysWhy(t):
 			return "this waits, and does not say why: " + describe(t)
 		}
 	}
@@ -38,8 +37,8 @@ func (w *world) missing() string {
 	return ""
 }
 
-func saysWhy(tx store.ReadTx, t *api.Task) bool {
-	return t.Status.Err != "" || t.SlotState.GetWait() != api.SlotState_NOTHING || store.FormatOf(tx) < store.FormatSlots
+func saysWhy(t *api.Task) bool {
+	return t.Status.Err != "" || t.SlotState.GetWait() != api.SlotState_NOTHING
 }
 
 func (w *world) missingOf(s *api.Service) string {
@@ -84,12 +83,7 @@ func hasRolloutToFinish(s *api.Service) bool {
 func (w *world) updateLacksNode(s *api.Service) bool {
 	replicas := int(min(s.Spec.GetReplicated().GetReplicas(), engines))
 	waits := s.UpdateStatus.GetProgress().GetHold() == api.UpdateProgress_NODE_DOWN
-
-	// Format 1 does not store the hold, so the model reads the message. The update may also be paused there: a new leader does not know
-	// which slots the update has stopped, and must not stop another one.
-	saysSo := w.past.upgraded && strings.Contains(s.UpdateStatus.GetMessage(), "no suitable node")
-
-	return w.capacity(s) < replicas && (waits || saysSo)
+	return w.capacity(s) < replicas && waits
 }
 
 // capacity returns how many tasks of a service can run on the nodes that take tasks.

@@ -100,11 +100,6 @@ func services() []*api.ServiceSpec {
 // use lets a user create, change or remove a service.
 func (w *world) use() {
 	spec := w.specs[w.pick(len(w.specs))].Copy()
-	format := store.FormatOf(w.store.Root()) // older ones refuse these settings
-	spec.Sticky = spec.Sticky && format >= store.FormatSlots
-	if spec.Update != nil && format < store.FormatCanaries {
-		spec.Update.Canary = 0
-	}
 	name := spec.Annotations.Name
 	found, err := store.Services.FindAll(w.store.Root(), store.ByName(name))
 	if err != nil {

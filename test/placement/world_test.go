@@ -3,7 +3,6 @@ package placement
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -67,15 +66,10 @@ func runWith(t testing.TB, steps int, pick func(n int) int, services func(*world
 	defer w.explainFailure(&failed)
 	w.seen = w.store.Root()
 	w.elect()
-	format, history := []uint32{store.Format, store.Format, store.Format, 2, 1}[w.pick(5)], []int64{3, 0, -1}[w.pick(3)]
-	w.past.upgraded, w.past.recordsData = format == 1, format >= store.FormatLeftData
-	var firstHomeWinsUntil uint64
-	if w.past.firstHomeWins = w.past.recordsData && w.pick(4) == 3; w.past.firstHomeWins {
-		firstHomeWinsUntil = math.MaxUint64
-	}
-	w.update(fmt.Sprintf("a cluster with format %d and a history of %d", format, history), func(tx *store.Tx) error {
+	history := []int64{3, 0, -1}[w.pick(3)]
+	w.update(fmt.Sprintf("a cluster with a history of %d", history), func(tx *store.Tx) error {
 		spec := api.ClusterSpec{Controllers: true, Orchestration: api.OrchestrationConfig{TaskHistoryRetentionLimit: history}}
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: format, FirstHomeWinsUntil: firstHomeWinsUntil, Spec: spec})
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: clusterID, Format: store.Format, Spec: spec})
 		return err
 	})
 	w.update("networks", func(tx *store.Tx) error {
@@ -253,7 +247,6 @@ func (w *world) recover() {
 	w.settle()
 	w.restoreElsewhere()
 	w.loseHome()
-	w.raiseFormat()
 	w.failMigration()
 	w.breakDisk(w.engines[2])
 	w.available(drained, api.NodeSpec_DRAIN)
@@ -262,23 +255,6 @@ func (w *world) recover() {
 	w.settle()
 	if left := slices.DeleteFunc(find(w.store.Root(), store.ByNodeID(drained.id)), ended); slices.ContainsFunc(left, onNode) {
 		w.fail("a drain through Docker's API empties the node: %s", describe(left[0]))
-	}
-}
-
-// raiseFormat ends an upgrade, which must start and stop nothing.
-func (w *world) raiseFormat() {
-	released, stopped := len(w.past.released), len(w.past.stopped)
-	w.update("the format is raised", func(tx *store.Tx) error {
-		c := store.Clusters.Get(tx, clusterID).Copy()
-		if c.Format < store.FormatLeftData { // as leader.Format does
-			c.FirstHomeWinsUntil = tx.Revision()
-		}
-		c.Format = store.Format
-		_, err := store.Clusters.Update(tx, c)
-		return err
-	})
-	if w.work(time.Minute); len(w.past.released) != released || len(w.past.stopped) != stopped {
-		w.fail("raising the format starts and stops no task")
 	}
 }
 

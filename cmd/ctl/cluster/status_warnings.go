@@ -8,6 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/terminal/cli"
 )
@@ -17,7 +18,7 @@ const nearlyFull = 80
 
 // warningsOf returns what an operator should know about a cluster, besides its quorum.
 func warningsOf(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.StatusResponse) []string {
-	all := slices.Concat(swarmWarnings(r), unfedWarnings(ctx, env, c, r.UnfedEngines))
+	all := slices.Concat(upgradeWarnings(r), swarmWarnings(r), unfedWarnings(ctx, env, c, r.UnfedEngines))
 	if problem := clusterstate.PendingKey(r.UnlockKeyPending).Problem(); problem != "" {
 		all = append(all, problem)
 	}
@@ -28,6 +29,16 @@ func warningsOf(ctx context.Context, env *command.Env, c *client.Client, r *hold
 		all = append(all, rotationText(r.OutdatedNodes))
 	}
 	return append(all, limitWarnings(r)...)
+}
+
+// upgradeWarnings says if the leader cannot run the cluster's format.
+func upgradeWarnings(r *holdfast.StatusResponse) []string {
+	isUpgradedLeader := func(m *holdfast.Member) bool { return m.Leader && m.Format >= clusterformat.Newest }
+	if r.Format >= clusterformat.Oldest || !slices.ContainsFunc(r.Members, isUpgradedLeader) {
+		return nil
+	}
+	return []string{fmt.Sprintf("the cluster accepts no writes, and replaces no tasks, until its data is migrated from format %d; %s",
+		r.Format, clusterformat.Remedy)}
 }
 
 // swarmWarnings says how the cluster stands towards Docker's managers.

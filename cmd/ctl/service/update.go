@@ -25,16 +25,14 @@ import (
 )
 
 type updateOptions struct {
-	edits    edits
-	refs     references
-	removals removals
-	rollback bool
-	// clearLegacy is --clear-legacy-defaults.
-	clearLegacy bool
-	resolve     registry.PinFlag
-	auth        registry.Flag
-	wait        rollout.Wait
-	switchOff   switchoff.Flag
+	edits     edits
+	refs      references
+	removals  removals
+	rollback  bool
+	resolve   registry.PinFlag
+	auth      registry.Flag
+	wait      rollout.Wait
+	switchOff switchoff.Flag
 }
 
 func newUpdate(env *command.Env) *cobra.Command {
@@ -81,8 +79,6 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	e.common()
 	o.refs.flags(fs, "network-add", "secret-add", "config-add")
 	fs.BoolVar(&o.rollback, "rollback", false, "roll back to the previous spec")
-	fs.BoolVar(&o.clearLegacy, "clear-legacy-defaults", false,
-		"give a service from an earlier release the current defaults; this replaces no task")
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
@@ -92,9 +88,6 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
 	if err := o.check(env); err != nil {
 		return err
-	}
-	if o.clearLegacy && !o.editsSpec() {
-		return clearLegacyDefaults(ctx, env, c, name)
 	}
 
 	ctx, cancel, err := o.confirmConstraints(ctx, env, c, name)
@@ -111,7 +104,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
-	req := &api.UpdateServiceRequest{ClearLegacyDefaults: o.clearLegacy}
+	req := &api.UpdateServiceRequest{}
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
 	}
@@ -206,7 +199,7 @@ func (o *updateOptions) editsSpec() bool {
 }
 
 func (o *updateOptions) check(env *command.Env) error {
-	if o.rollback && (o.editsSpec() || o.clearLegacy) {
+	if o.rollback && o.editsSpec() {
 		return cli.Usagef("--rollback cannot be combined with other changes")
 	}
 	if err := o.checkResolve(env); err != nil {
@@ -216,18 +209,6 @@ func (o *updateOptions) check(env *command.Env) error {
 		return err
 	}
 	return o.refs.check()
-}
-
-// clearLegacyDefaults sends no spec, because even an unchanged one would resume a failed update, or run a failed job again.
-func clearLegacyDefaults(ctx context.Context, env *command.Env, c *client.Client, name string) error {
-	updated, err := command.Edit(ctx, c, kinds.Service(), name, func(s *api.Service) (*api.Service, error) {
-		r, err := c.Control().UpdateService(ctx, &api.UpdateServiceRequest{ServiceID: s.ID, ClearLegacyDefaults: true})
-		return r.GetService(), err
-	})
-	if err != nil {
-		return err
-	}
-	return command.PrintDone(env, kinds.Service(), updated, "Gave %s the current defaults.")
 }
 
 // checkResolve checks the flags that pin the image. As in docker, only --image makes an update ask a registry, so that a change of

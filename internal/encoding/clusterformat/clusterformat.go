@@ -1,95 +1,72 @@
-// Package clusterformat says which cluster format has added which field. Managers and clients use it to refuse a write that some managers
-// could not read or would ignore:
+// Package clusterformat says which cluster formats this build runs, and which settings only the newest one has. Managers and clients use it
+// to refuse a write that some managers could not read or would ignore:
 //
-//	if f, found := clusterformat.NewerThan(format).FirstSetIn(request); found {
-//		return clusterformat.Refusal(f.What, f.Format, format)
+//	if err := clusterformat.Check(format, request); err != nil {
+//		return err
 //	}
 //
-// The check in the managers is not enough. A leader of an earlier release does not know the field, and so cannot refuse it.
+// The check in the managers is not enough. A leader of the last release does not know the field, and so cannot refuse it.
 package clusterformat
 
 import (
 	"iter"
 	"reflect"
 	"slices"
-	"strings"
 
 	"holdfast/errkind"
 )
 
-// Field is a field of a message that can be used only from a cluster format on.
+// Field is a field of a message.
 type Field struct {
-	Format  uint32
 	Message reflect.Type // the generated struct
-	Name    string       // of the Go field; for a field of a nested message, the names with dots between them
-	// What names the things that need the format, in the plural, for an error message.
-	What string
-	// Label is the label of a service that sets the field, or "".
-	Label string
+	Name    string       // of the Go field
+	What    string       // see NewField
 }
 
-// Fields is a list of fields, with the newest formats first.
+// Fields is a list of fields.
 type Fields []Field
 
-// NewerThan returns the fields that a format does not have.
-func NewerThan(format uint32) Fields {
+// Check fails with errkind.Refused if a message has a setting that a format lacks.
+func Check(format uint32, message any) error {
 	if format >= Newest {
 		return nil
 	}
-	return slices.DeleteFunc(all(), func(f Field) bool { return f.Format <= format })
+	if f, found := Settings().FirstSetIn(message); found {
+		return Refusal(f.What, Newest, format)
+	}
+	return nil
 }
 
-// FirstSetIn returns the first field of the list that has a value anywhere in a message. No other field with a value needs a newer format.
+// FirstSetIn returns a field of the list that has a value anywhere in a message.
 func (fields Fields) FirstSetIn(message any) (Field, bool) {
 	if len(fields) == 0 {
 		return Field{}, false
 	}
-	first := len(fields)
 	for m := range messagesIn(message) {
-		isSet := func(f Field) bool { return f.Message == m.Type() && hasValue(m, f.Name) }
-		if i := slices.IndexFunc(fields[:first], isSet); i >= 0 {
-			first = i
+		isSet := func(f Field) bool { return f.Message == m.Type() && hasValue(m.FieldByName(f.Name)) }
+		if i := slices.IndexFunc(fields, isSet); i >= 0 {
+			return fields[i], true
 		}
 	}
-	if first == len(fields) {
-		return Field{}, false
-	}
-	return fields[first], true
+	return Field{}, false
 }
 
 // Refusal returns the error for things that need a newer format than the cluster uses.
 func Refusal(what string, needed, used uint32) *errkind.Error {
 	return errkind.New(errkind.Refused,
 		"%s need cluster format %d, but the cluster uses format %d: some managers cannot read a newer format, or --hold-format is set",
-		what, needed, used).
-		WithHint("upgrade all managers (ctl cluster status shows which formats each can read), then run ctl cluster update --hold-format=false")
+		what, needed, used).WithHint("%s", Remedy)
 }
 
-// Find returns the messages of one type that a message is or contains.
-func Find[T any](message any) iter.Seq[*T] {
-	return func(yield func(*T) bool) {
-		for m := range messagesIn(message) {
-			if m.Type() != reflect.TypeFor[T]() {
-				continue
-			}
-			if found, ok := reflect.TypeAssert[*T](m.Addr()); ok && !yield(found) {
-				return
-			}
-		}
-	}
-}
+// Remedy says how a cluster gets to the newest format.
+const Remedy = "upgrade all managers (ctl member ls shows their versions), then run: ctl cluster update --hold-format=false"
 
 // hasValue reports whether a field would be encoded.
-func hasValue(message reflect.Value, name string) bool {
-	name, rest, isNested := strings.Cut(name, ".")
-	switch field := message.FieldByName(name); {
-	case isNested:
-		return !field.IsZero() && hasValue(reflect.Indirect(field), rest)
-	case field.Kind() == reflect.Slice:
+func hasValue(field reflect.Value) bool {
+	if field.Kind() == reflect.Slice {
 		return field.Len() > 0
-	default:
-		return !field.IsZero()
 	}
+	return !field.IsZero()
 }
 
 // messagesIn returns the struct that a pointer to a message refers to, and those of all messages in it. It leaves out the values of maps.

@@ -1,7 +1,6 @@
 package clusterformat_test
 
 import (
-	"cmp"
 	"os"
 	"reflect"
 	"slices"
@@ -12,32 +11,29 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"holdfast/api"
+	"holdfast/errkind"
 	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/orchestration/servicelabel"
 )
 
-// Each row must find its own field, and nothing in an empty message.
+// Each row must find its own field, and nothing in an empty message. The first row is an example, since the table may be empty.
 func TestEveryRowMatches(t *testing.T) {
-	all := clusterformat.NewerThan(1)
-	if !slices.IsSortedFunc(all, func(a, b clusterformat.Field) int { return cmp.Compare(b.Format, a.Format) }) {
-		t.Error("the newest formats must come first")
-	}
-	for _, f := range all {
+	all := append(clusterformat.Fields{clusterformat.NewField[api.Service]("Homes", "homes")}, clusterformat.Settings()...)
+	for i, f := range all {
 		message := reflect.New(f.Message)
 		if got, found := all.FirstSetIn(message.Interface()); found {
 			t.Errorf("an empty %s has %+v", f.Message, got)
 		}
-		field := message
-		for name := range strings.SplitSeq(f.Name, ".") {
-			field = field.Elem().FieldByName(name)
-			set(field)
-		}
-		if got, _ := clusterformat.NewerThan(f.Format - 1).FirstSetIn(message.Interface()); got != f {
+
+		set(message.Elem().FieldByName(f.Name))
+		if got, _ := all.FirstSetIn([]*struct{ Nested any }{{message.Interface()}}); got != f {
 			t.Errorf("got %+v, want %+v", got, f)
 		}
-		if got, found := clusterformat.NewerThan(f.Format).FirstSetIn(message.Interface()); found {
-			t.Errorf("format %d lacks %+v", f.Format, got)
+		if err := clusterformat.Check(clusterformat.Oldest, message.Interface()); errkind.Is(err, errkind.Refused) != (i > 0) {
+			t.Errorf("%+v in the oldest format: %v", f, err)
+		}
+		if err := clusterformat.Check(clusterformat.Newest, message.Interface()); err != nil {
+			t.Errorf("%+v in the newest format: %v", f, err)
 		}
 	}
 }
@@ -57,21 +53,6 @@ func set(field reflect.Value) {
 	}
 }
 
-func TestLabelsSetTheirFields(t *testing.T) {
-	all := clusterformat.NewerThan(1)
-	for _, f := range all {
-		if f.Label == "" {
-			continue
-		}
-		value := map[string]string{"Canary": "1", "Sticky": "true"}[f.Name]
-		spec := &api.ServiceSpec{Annotations: api.Annotations{Labels: map[string]string{f.Label: cmp.Or(value, "1m")}}}
-		faults := servicelabel.Apply(nil, spec)
-		if got, _ := all.FirstSetIn(spec); got != f || len(faults) > 0 {
-			t.Errorf("the label %s sets %+v: %v", f.Label, got, faults)
-		}
-	}
-}
-
 // A manager of the last release ignores every field that was added since. So each new field of an object, or of a request that changes
 // objects, needs a row.
 func TestNewFieldsHaveARow(t *testing.T) {
@@ -79,10 +60,6 @@ func TestNewFieldsHaveARow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Clients set these by themselves, so a row would make them fail on an earlier format. A manager that ignores them does what it
-	// always did.
-	optional := []protoreflect.Name{"keep_replicas", "expect_ignores_recorded", "start_name", "end_name", "same_incarnation"}
-	optional = append(optional, "put") // a manager refuses an operation that it does not know
 	seen := map[protoreflect.FullName]bool{}
 	var check func(protoreflect.MessageDescriptor)
 	check = func(m protoreflect.MessageDescriptor) {
@@ -94,9 +71,8 @@ func TestNewFieldsHaveARow(t *testing.T) {
 			f := m.Fields().Get(i)
 			isReleased := strings.Contains(string(baseline), "message "+string(m.FullName())+": "+string(f.Name())+" = ")
 			switch {
-			case slices.Contains(optional, f.Name()):
-			case !isReleased && formatOf(f) != clusterformat.Newest:
-				t.Errorf("%s is new, and the table does not give it format %d", f.FullName(), clusterformat.Newest)
+			case !isReleased && !hasRow(f):
+				t.Errorf("%s is new, and is not in the table", f.FullName())
 			case isReleased && f.Message() != nil:
 				check(f.Message())
 			}
@@ -131,13 +107,9 @@ func writeRequests(t *testing.T) (requests []protoreflect.MessageDescriptor) {
 	return requests
 }
 
-// formatOf returns the format that the table gives a field, or 0.
-func formatOf(field protoreflect.FieldDescriptor) uint32 {
-	for _, f := range clusterformat.NewerThan(1) {
+func hasRow(field protoreflect.FieldDescriptor) bool {
+	return slices.ContainsFunc(clusterformat.Settings(), func(f clusterformat.Field) bool {
 		message := gogo.MessageName(reflect.New(f.Message).Interface().(gogo.Message))
-		if message == string(field.ContainingMessage().FullName()) && strings.EqualFold(f.Name, field.JSONName()) {
-			return f.Format
-		}
-	}
-	return 0
+		return message == string(field.ContainingMessage().FullName()) && strings.EqualFold(f.Name, field.JSONName())
+	})
 }

@@ -96,7 +96,7 @@ func HandBackPlan(r *holdfast.HandBackResponse) []string {
 	for _, w := range r.Warnings {
 		lines = append(lines, "  "+w)
 	}
-	if len(r.Addrs) > 0 { // earlier releases do not send them
+	if len(r.Addrs) > 0 {
 		lines = append(lines, "All nodes must be able to reach the managers at "+strings.Join(r.Addrs, ", ")+".")
 	}
 	if len(r.Missed) > 0 {

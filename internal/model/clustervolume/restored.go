@@ -7,11 +7,10 @@ import (
 )
 
 // Restored is the revision of a status after a restore. The volume may have moved since the backup, so the status says nothing until its
-// node has reconnected. It is no field of its own, because a backup with cluster format 3 needs it too.
+// node has reconnected. It is no field of its own, because a backup needs it before it is upgraded.
 const Restored = math.MaxUint64
 
 // RestoredInUse replaces Restored while an attachment from the backup is being removed. It records that the node certainly had the volume.
-// An earlier manager treats it as any other status that is being removed.
 const RestoredInUse = Restored - 1
 
 // IsRestored reports whether a status waits for its node after a restore, or for its removal. status may be nil.

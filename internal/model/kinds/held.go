@@ -39,8 +39,8 @@ func heldByTask(t *api.Task) []string {
 	return attached(t.Networks)
 }
 
-// endpointOfTask returns the values of FieldEndpoint. Cluster format 1 does not have this index, so only tasks are in it that have a field
-// of format 2.
+// endpointOfTask returns the values of FieldEndpoint. A task without AssignedAt is not in this index. That must not change, because
+// the replay of a log must find the keys that were stored with each task.
 func endpointOfTask(t *api.Task) []string {
 	if t.AssignedAt == nil || t.Status.State > api.TaskState_RUNNING {
 		return nil

@@ -18,9 +18,6 @@ const (
 // controllers that their cleanup may begin.
 const ChildrenFinalizer = "children"
 
-// OwnersFormat is the first cluster format that has owners, finalizers and versions of schemas.
-const OwnersFormat = 7
-
 // IsDeleting reports whether a resource was deleted, and still waits for its finalizers or its children. r may be nil.
 func IsDeleting(r *api.Resource) bool { return r.GetDeletedAt() != nil }
 

@@ -59,7 +59,7 @@ func checkResource(v View, old, now *api.Resource) error {
 		return nil
 	case old != nil && now.Kind != old.Kind:
 		return errcode.ImmutableValue.At("kind", old.Kind, now.Kind)
-	case old != nil: // earlier releases may have stored duplicates of a name, which must remain usable
+	case old != nil: // migrated data may have duplicates of a name, which must remain usable
 		return nil
 	case now.Kind == "":
 		return errcode.Empty.At("kind")

@@ -36,8 +36,6 @@ type Schema struct {
 	mu    sync.Mutex // held during a check, which uses the meter
 	root  *jsonschema.Schema
 	meter meter
-
-	usesDraft7 bool
 }
 
 // Compile fails with errkind.Invalid or errkind.Limit unless text is a usable JSON Schema of draft 2020-12 or 7. Its errors name no
@@ -69,14 +67,10 @@ func Compile(text string) (*Schema, error) {
 			return nil, errkind.New(errkind.Invalid, "uses an earlier draft of JSON Schema").
 				WithHint("remove $schema, or set it to %s or %s", jsonschema.Draft2020, jsonschema.Draft7)
 		}
-		s.usesDraft7 = s.usesDraft7 || sub.DraftVersion == draft7
 		s.meter.attach(sub)
 	}
 	return s, nil
 }
-
-// UsesDraft7 reports whether a part of the schema is of draft 7, which managers of release 0.6.0 cannot compile.
-func (s *Schema) UsesDraft7() bool { return s.usesDraft7 }
 
 // CheckWrite is Check for a value that is about to be stored. It also refuses a duplicate key, of which Check sees only the last value.
 func (s *Schema) CheckWrite(value []byte) error {

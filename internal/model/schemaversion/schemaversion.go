@@ -23,8 +23,8 @@ const Keyword = "x-holdfast-version"
 // ErrOlder is the cause of the refusal of a schema whose version is lower than the stored one. It does not cross the wire.
 var ErrOlder = errors.New("the stored schema is newer")
 
-// Of returns the version of a schema, which may be nil. It returns 0 if the keyword is missing or malformed, since earlier releases have
-// stored any value there.
+// Of returns the version of a schema, which may be nil. It returns 0 if the keyword is missing or malformed, since a migrated schema
+// may have any value there.
 func Of(s *api.Schema) uint64 {
 	version, _ := parse(s.GetJSON())
 	return version

@@ -34,7 +34,7 @@ func WithRole(n *api.Node, managers map[string]bool) Node {
 	case n.ConstraintRole != "":
 		return Node{n, n.ConstraintRole}
 	}
-	return Node{n, RoleAt(n.Status.Addr, managers)} // the cluster's format cannot store the role yet
+	return Node{n, RoleAt(n.Status.Addr, managers)} // the engine has had no session, or belongs to a followed swarm
 }
 
 // RoleAt returns the role of an engine that joins from an IP address. managers has the IP addresses of the managers.

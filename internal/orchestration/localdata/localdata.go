@@ -185,7 +185,7 @@ func describe(s *api.Service, d *api.LeftData, t *api.Task, nodes map[string]*ap
 	hostname, hasRun := here.GetDescription().GetHostname(), t != nil && (task.Running(t) || task.Complete(t))
 	isSentBack := d.GetDecision() == api.LeftData_GO_BACK
 	switch {
-	case !isSentBack && (d.GetOnNamesake() || hasRun && IsNamesake(here, d)): // earlier formats do not store OnNamesake
+	case !isSentBack && (d.GetOnNamesake() || hasRun && IsNamesake(here, d)): // the reconciler may not have stored that yet
 		return Doubt(s, d)
 	case isSentBack || t.GetNodeID() == d.GetNodeID() || IsNamesake(here, d):
 		return fmt.Sprintf("task %d is returning to %s on node %s", d.GetSlot(), Volumes(&s.Spec), NodeName(d))

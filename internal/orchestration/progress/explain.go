@@ -51,7 +51,7 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	return slices.Concat(lines, Unmoved(tasks), left)
 }
 
-// leftVolumes names the tasks that run on another node than the one that had their data. It is all that cluster format 3 has recorded.
+// leftVolumes names the tasks that run on another node than the one that had their data. Their service may have no record of it.
 func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
 	for _, t := range tasks {
 		former := t.SlotState.GetLeftVolumeOn()

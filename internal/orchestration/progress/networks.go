@@ -9,7 +9,7 @@ import (
 )
 
 // Collisions reports each network of a service whose ID begins like another network's. Engines give both the same load balancer.
-// This happens with networks that older managers created, since their IDs begin with the time.
+// This happens with migrated networks whose IDs begin with the time.
 func Collisions(s *api.Service, networks []*api.Network) (all []string) {
 	balanced := slices.DeleteFunc(slices.Clone(networks), func(n *api.Network) bool { return !kinds.IsOverlay(n) || n.Spec.Ingress })
 	used, told := kinds.NetworksOf(&s.Spec), map[string]bool{}

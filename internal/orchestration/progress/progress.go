@@ -173,9 +173,9 @@ const (
 	RollbackPausedByUser = "rollback paused by a user"
 )
 
-// IsPausedByUser reports whether a user wants the tasks to stay as they are. Of a pause in cluster format 1, only the message tells.
+// IsPausedByUser reports whether a user wants the tasks to stay as they are.
 func IsPausedByUser(u *api.UpdateStatus) bool {
-	return IsPaused(u) && (u.PausedByUser || u.Message == UpdatePausedByUser || u.Message == RollbackPausedByUser)
+	return IsPaused(u) && u.PausedByUser
 }
 
 // AwaitsPromotion reports whether an update is held after its canaries.
@@ -213,7 +213,6 @@ func IsHidden(s *api.Service) bool { return IsBlocked(s) && s.UpdateStatus.GetDi
 // ShownTasks returns the earlier tasks that Docker's clients see in the place of a hidden update, or nil. New slots get those.
 func ShownTasks(s *api.Service) *api.RolledOut {
 	isForward := s.UpdateStatus.GetState() == api.UpdateStatus_PAUSED || s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING
-	// Without a verdict, the leader may be of an earlier release, which would take the shown spec for a new one.
 	isWithheld := s.Verdict != nil && s.Verdict.State != api.Verdict_STABLE && s.RolledOut.GetTask() != nil
 	if !IsHidden(s) || !isForward || !isWithheld {
 		return nil

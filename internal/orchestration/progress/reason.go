@@ -201,7 +201,7 @@ func afterFailure(c cause, t *api.Task, older []*api.Task) cause {
 	return c.then("The previous task "+end.one+end.rest, "The previous tasks "+end.several+end.rest)
 }
 
-// waitOf returns why a task waits. Cluster format 1 and Docker's managers do not store that, so it is inferred from the predecessor.
+// waitOf returns why a task waits. Docker's managers do not store that, so for their tasks it is inferred from the predecessor.
 func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.SlotState_Wait {
 	switch {
 	case task.Unplaced(t) && t.SlotState.GetWait() != api.SlotState_PREDECESSOR: // that outlasts any delay, but a predecessor frees room

@@ -41,6 +41,3 @@ func withoutWeekday7(text string) string {
 	}
 	return text
 }
-
-// IsPlain reports whether a schedule has neither weekday 7 nor a time zone, so that managers of release 0.2.0 can read it.
-func IsPlain(text string) bool { return !strings.Contains(text, "=") && withoutWeekday7(text) == text }

@@ -27,7 +27,8 @@ func Any(spec *api.ServiceSpec) bool {
 // Apply sets the fields of a spec as its labels say. old is the spec that it replaces, or nil. The spec may be a shallow copy.
 //
 // It skips the labels that have a bad value, or that contradict a new value of their field, and returns them. A bad value that old has,
-// too, is skipped but not returned: earlier releases stored labels without reading them, and those must block no change.
+// too, is skipped but not returned: migrated or adopted services have labels that nobody has checked, and those
+// must block no change.
 func Apply(old, spec *api.ServiceSpec) (faults []Finding) {
 	if !Any(spec) {
 		return nil

@@ -15,8 +15,8 @@ func Starting(t *api.Task) bool {
 	return t.Status.State >= api.TaskState_ACCEPTED && t.Status.State < api.TaskState_RUNNING
 }
 
-// Unreplaced reports whether a task has ended, and no successor is planned. In cluster format 1 no task is final, and this also holds for
-// the moment until the reconciler has seen the end. A task that has ended while it was held waits for its restart delay.
+// Unreplaced reports whether a task has ended, and no successor is planned. A followed swarm's tasks are never final, and neither is any
+// task until the reconciler has seen the end. A task that has ended while it was held waits for its restart delay.
 func Unreplaced(t *api.Task) bool {
 	return Final(t) || Wanted(t) && Exited(t) && (!Held(t) || RunsOnce(t))
 }

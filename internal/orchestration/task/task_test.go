@@ -108,7 +108,7 @@ func TestStoppedServing(t *testing.T) {
 		"a job":          {func(t *api.Task) { t.JobIteration = &api.Version{} }, false},
 		"it runs once":   {func(t *api.Task) { t.Spec.Restart.Condition = api.RestartPolicy_NONE }, false},
 		"it will return": {func(t *api.Task) { t.Spec.Restart = nil }, false},
-		"never healthy":  {func(t *api.Task) { t.Endpoint = nil; taskreason.StoppedByHealthCheck().Set(&t.Status, 5) }, true},
+		"never healthy":  {func(t *api.Task) { t.Endpoint = nil; taskreason.StoppedByHealthCheck().Set(&t.Status) }, true},
 		"too soon":       {ranFor(5), true},
 		"late enough":    {ranFor(6), false},
 	} {

@@ -1,7 +1,7 @@
-// Package taskreason makes the statuses that managers give to tasks, where Docker has other words for them. Each has a code, which is
-// stored from cluster format 4 on. Holdfast's text is made here, and Docker's in manager/internal/docker/dockerview, both from the code.
+// Package taskreason makes the statuses that managers give to tasks, where Docker has other words for them. Each has a stored code.
+// Holdfast's text is made here, and Docker's in manager/internal/docker/dockerview, both from the code.
 //
-//	taskreason.AssignedTo("worker1").Set(&t.Status, format)
+//	taskreason.AssignedTo("worker1").Set(&t.Status)
 //
 // A code never changes once it is released.
 package taskreason
@@ -13,9 +13,6 @@ import (
 
 	"holdfast/api"
 )
-
-// Format is the cluster format that stores the codes.
-const Format = 4
 
 // The values of TaskReason.Code.
 const (
@@ -35,13 +32,8 @@ type Status struct {
 	Reason       *api.TaskReason // nil if Docker's clients get the same words
 }
 
-// Set writes the status, with its code if the cluster's format can store that.
-func (s Status) Set(to *api.TaskStatus, format uint32) {
-	to.Message, to.Err, to.Reason = s.Message, s.Err, nil
-	if format >= Format {
-		to.Reason = s.Reason
-	}
-}
+// Set writes the status and its code.
+func (s Status) Set(to *api.TaskStatus) { to.Message, to.Err, to.Reason = s.Message, s.Err, s.Reason }
 
 // WaitingForNode is the status of a task that waits for a certain node.
 func WaitingForNode(why string) Status {

@@ -23,7 +23,7 @@ import (
 //
 // No task is no evidence, so a service without tasks keeps its verdict.
 
-// Current returns the stored verdict of a service. If there is none, it derives one. That is so for jobs, in older formats, in a followed
+// Current returns the stored verdict of a service. If there is none, it derives one. That is so for jobs, after a migration, in a followed
 // swarm, and without controllers. A derived verdict may change by itself at the time again, unless that is zero.
 func Current(s *api.Service, evidence func() Evidence) (_ *api.Verdict, again time.Time) {
 	if s.Verdict != nil {

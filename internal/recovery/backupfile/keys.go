@@ -57,7 +57,7 @@ func ReadPassphrase(file string) (string, error) {
 	return all[0], nil
 }
 
-// passphrasesIn returns the text of a file. If its bytes are something else, they follow: release 0.2.0 has encrypted with those.
+// passphrasesIn returns the text of a file. If its bytes are something else, they follow: some old backups are encrypted with those.
 func passphrasesIn(file string) ([]string, error) {
 	data, err := textfile.Raw(file)
 	if err != nil {

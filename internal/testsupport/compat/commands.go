@@ -37,7 +37,7 @@ func Commands(cmd *cobra.Command) []string {
 	return lines
 }
 
-// CheckHelp fails the test for each flag that the help of its command does not list, unless the flag is deprecated. help runs the program
+// CheckHelp fails the test for each flag that the help of its command does not list. help runs the program
 // with some arguments, and returns what it prints.
 func CheckHelp(t testing.TB, cmd *cobra.Command, help func(args ...string) string) {
 	t.Helper()
@@ -47,7 +47,7 @@ func CheckHelp(t testing.TB, cmd *cobra.Command, help func(args ...string) strin
 	text := help(append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
 	check := func(f *pflag.Flag) {
 		listed := regexp.MustCompile(`(?m)^ +(-\w, )?--` + regexp.QuoteMeta(f.Name) + `[ \[]`).MatchString(text)
-		if !listed && !strings.HasPrefix(f.Usage, "deprecated:") {
+		if !listed {
 			t.Errorf("%s --help does not list --%s", cmd.CommandPath(), f.Name)
 		}
 	}

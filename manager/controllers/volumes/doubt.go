@@ -106,7 +106,7 @@ func preparesSince(t *api.Task, now time.Time) time.Time {
 // noteStaleMount records that a volume is detached from a removed node without an unmount.
 func (w *world) noteStaleMount(v *api.Volume, status *api.VolumePublishStatus) {
 	neverMounted := status.State == attaching && !clustervolume.IsRestored(status)
-	if neverMounted || status.CSINodeID == "" || store.FormatOf(w.tx) < store.FormatVolumeRecords {
+	if neverMounted || status.CSINodeID == "" {
 		return
 	}
 	v.StaleMounts = slices.DeleteFunc(v.StaleMounts, func(m *api.StaleMount) bool { return m.CSINodeID == status.CSINodeID })

@@ -31,7 +31,7 @@ func refusesNode(err error) bool {
 // noteRefusal counts the answer to an attempt to attach a volume.
 func noteRefusal(tx *store.Tx, v *api.Volume, nodeID string, err error) {
 	isAnswer := err == nil || refusesNode(err)
-	if !isAnswer || store.FormatOf(tx) < store.FormatVolumeRecords || err != nil && clustervolume.Refuses(v, nodeID) {
+	if !isAnswer || (err != nil && clustervolume.Refuses(v, nodeID)) {
 		return
 	}
 	count := clustervolume.RefusalOf(v, nodeID).GetCount()

@@ -13,13 +13,13 @@ import (
 	"holdfast/manager/state/store/storetest"
 )
 
-// The backup may be from the last release, so the new incarnation must doubt its volumes in that format, too.
+// The backup may have an old format, and the new incarnation must doubt its volumes before it is upgraded.
 func TestNewIncarnationDoubtsItsVolumes(t *testing.T) {
 	s := storetest.New(t)
 	_, err := s.Update(t.Context(), func(tx *store.Tx) error {
 		var errs []error
 		collect := func(_ any, err error) { errs = append(errs, err) }
-		collect(store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: store.FormatPlugins, Spec: api.ClusterSpec{Controllers: true}}))
+		collect(store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: 3, Spec: api.ClusterSpec{Controllers: true}}))
 		for name, plugin := range map[string]string{"a": "csi", "b": "csi", "other": "other"} {
 			description := &api.NodeDescription{Hostname: name, CSIInfo: []*api.NodeCSIInfo{{PluginName: plugin}}}
 			collect(store.Nodes.Create(tx, &api.Node{ID: name, Description: description}))
@@ -64,7 +64,7 @@ func TestNewIncarnationWaitsForItsEngines(t *testing.T) {
 		"a restore":               {store.Format, holdfast.Peer{NodeID: "new", Addr: "old:1"}, true},
 		"forced at a new address": {store.Format, holdfast.Peer{NodeID: "m", Addr: "new:1"}, true},
 		"forced in place":         {store.Format, holdfast.Peer{NodeID: "m", Addr: "old:1"}, false},
-		"a backup in format 3":    {store.FormatPlugins, holdfast.Peer{NodeID: "new", Addr: "new:1"}, true},
+		"a backup in format 3":    {3, holdfast.Peer{NodeID: "new", Addr: "new:1"}, true},
 		"a backup in format 1":    {1, holdfast.Peer{NodeID: "new", Addr: "new:1"}, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -47,7 +47,7 @@ func survey(clusterID string, addrs []string) (serving []string, newest uint64) 
 }
 
 // ask finds out whether a manager of a cluster has a quorum. It asks for a node that does not exist, which takes a quorum and no
-// certificate. So it works with earlier releases, and after the authority was replaced. Nobody is trusted: a lie only makes a person
+// certificate. So it works after the authority was replaced. Nobody is trusted: a lie only makes a person
 // decide.
 func ask(ctx context.Context, clusterID, addr string) (serves bool, revision uint64) {
 	conn, err := connection.New(addr, ca.FirstContact(), time.Second)

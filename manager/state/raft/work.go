@@ -58,7 +58,7 @@ func (q *workQueue[T]) len() int {
 // Limits of the inbox. raft sends dropped messages again.
 const (
 	maxInbox      = 4096
-	maxInboxBytes = 128 << 20 // twice what a leader of an earlier release has in flight
+	maxInboxBytes = 128 << 20 // at least twice what any leader has in flight
 )
 
 // inbox is a workQueue with a limit, since peers fill it.

@@ -143,11 +143,15 @@ func (a *applying) apply(t *holdfast.Transaction, data []byte) error {
 	return nil
 }
 
+// formatWithVersionsByKind is the first format in which each kind has its own limit for the size of versions. The replay of an older log
+// must drop the versions that its writer has dropped.
+const formatWithVersionsByKind = 3
+
 // finish applies the limits of the history, and then gives next the new state of each part.
 func (a *applying) finish() (err error) {
 	next, opts := a.next, &a.store.opts
 	if limits := a.entry.Versions; limits != nil { // an entry without transactions may have none
-		a.versions.Trim(limits, next.format >= FormatResources, next.At, a.exists)
+		a.versions.Trim(limits, next.format >= formatWithVersionsByKind, next.At, a.exists)
 	}
 	untrimmed := next.log
 	next.log.Trim(min(a.entry.Compact, next.Revision), opts.MaxLog, opts.MaxLogBytes)

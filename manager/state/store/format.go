@@ -20,90 +20,13 @@ import (
 // Until then, everything that needs the next format is refused: see Tx.Needs.
 const Format = clusterformat.Newest
 
-// FormatSlots is the format that adds the stored state of slots, rolling updates and drains, and SwarmKit's desired states for jobs and for
-// tasks that have ended for good. A leader that knows only format 1 would let that state go stale, and run such tasks again. It also
-// adds the index of tasks by endpoint.
-const FormatSlots = 2
-
-// FormatCanaries is the format that adds canaries, the spec that was rolled out before an update, the state of resumed updates, more state
-// of slots with volumes, and the limit of the restart delay.
-const FormatCanaries = 3
-
-// FormatResources is the format that adds the status, the time to live and the longer names of resources, and gives each kind its own
-// limit for the size of versions.
-const FormatResources = 3
-
-// FormatSchemas is the format that adds the schemas of extensions.
-const FormatSchemas = 5
-
-// FormatExec is the format that adds the setting that turns exec off. Exec itself needs it too, so that it can always be turned off.
-const FormatExec = 3
-
-// FormatRoles is the format that stores whether an engine counts as a manager for the constraint node.role.
-const FormatRoles = 3
-
-// FormatOutcomes is the format that stores the outcomes of a service's versions.
-const FormatOutcomes = 3
-
-// FormatPlugins is the format from which the managers call secret drivers and attach cluster volumes. An earlier manager would not send
-// such tasks to their engines.
-const FormatPlugins = 3
-
-// FormatLegacyDefaults is the format that records which services keep the defaults that they had in formats 1 and 2.
-const FormatLegacyDefaults = 4
-
-// FormatQuota is the format that limits the size of resources.
-const FormatQuota = 4
-
-// FormatTimeLeft is the format that replicates how much of a resource's time to live remains.
-const FormatTimeLeft = 4
-
-// FormatPromotions is the format that records which specs and releases were never promoted, failed canaries, rotations during a canary
-// stage, what an automatic rollback waits for, and who has suspended a schedule.
-const FormatPromotions = 4
-
-// FormatScopes is the format whose managers all accept client certificates with a scope.
-const FormatScopes = 4
-
-// FormatLeftData is the format that records which slots have left their data, and keeps homes in releases.
-const FormatLeftData = 4
-
-// FormatVolumeRecords is the format that records the stale mounts of cluster volumes, and the nodes that their drivers refuse.
-const FormatVolumeRecords = 4
-
-// FormatEarlyExits is the format that records when exit code 0 is a failure of a new task.
-const FormatEarlyExits = 5
-
-// FormatDismissal is the format that records that a failed update no longer concerns Docker's clients.
-const FormatDismissal = 5
-
-// FormatPreparation is the format in which a stop-first update prepares a new task before it stops the old one.
-const FormatPreparation = 5
-
-// FormatUndo is the format in which a release records what it has changed.
-const FormatUndo = 5
-
-// FormatNamesakes is the format that records that a slot runs on a new node with the hostname of the node that had its data.
-const FormatNamesakes = 5
-
-// FormatInterruptions is the format that records which slots are down because of an update.
-const FormatInterruptions = 6
-
-// FormatVerdicts is the format in which a service records whether its present tasks have worked.
-const FormatVerdicts = 6
-
-// FormatSecretVariables is the format from which a variable may have the value of a secret. An earlier manager would not put the value in.
-const FormatSecretVariables = 7
-
-// FormatMaxVersions is the format from which an extension can limit the versions of its resources.
-const FormatMaxVersions = 7
-
-// FormatServedBefore is the format in which a slot that an update has stopped records how many slots served before that update.
-const FormatServedBefore = 7
-
-// FormatOf returns the cluster's format in a view.
+// FormatOf returns the cluster's format in a view. A store without a cluster object has no other managers to wait for.
 func FormatOf(tx ReadTx) uint32 {
-	return max(1, ClusterOf(tx).GetFormat()) // 1 if there is no cluster object
+	c := ClusterOf(tx)
+	if c == nil {
+		return Format
+	}
+	return max(1, c.Format)
 }
 
 // Needs fails with errkind.Refused if the cluster's format is older than the given one, because some managers could not
@@ -116,10 +39,12 @@ func (tx *Tx) Needs(format uint32, what string) error {
 	return clusterformat.Refusal(what, format, now)
 }
 
-// CallerKnows reports whether the caller can express the fields of a format.
-func (tx *Tx) CallerKnows(format uint32) bool {
-	return tx.request.KnownFormat == 0 || tx.request.KnownFormat >= format
-}
+// PrecedeUpgrade lets the transaction be committed even while the cluster waits for an upgrade. Only the upgrade itself may call it, and
+// what has to happen first, such as a change of the members.
+func (tx *Tx) PrecedeUpgrade() { tx.request.PrecedesUpgrade = true }
+
+// CallerIsUndeclared reports whether the caller has declared no cluster format, and so may not know all of Holdfast's fields.
+func (tx *Tx) CallerIsUndeclared() bool { return tx.request.IsUndeclared }
 
 // CallerIsSwarmKit reports whether the caller can express none of the fields that Holdfast has added to SwarmKit's messages.
 func (tx *Tx) CallerIsSwarmKit() bool { return tx.request.FromSwarmKit }

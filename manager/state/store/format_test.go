@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -16,12 +17,12 @@ import (
 // A write that needs a newer format than the cluster's is refused and changes nothing.
 func TestNeeds(t *testing.T) {
 	s := storetest.NewLeader(t, "m", store.Options{}).Auto(true)
-	for format, refused := range map[uint32]bool{0: false, 1: false, 2: true} {
+	for format, refused := range map[uint32]bool{0: false, store.Format: false, store.Format + 1: true} {
 		_, err := s.Store.Update(t.Context(), func(tx *store.Tx) error { return tx.Needs(format, "volumes") })
 		if errkind.Is(err, errkind.Refused) != refused || (err != nil) != refused {
 			t.Errorf("format %d: %v", format, err)
 		}
-		if refused && (!strings.Contains(err.Error(), "volumes need cluster format 2") || errkind.Hint(err) == "") {
+		if refused && (!strings.Contains(err.Error(), fmt.Sprint("volumes need cluster format ", format)) || errkind.Hint(err) == "") {
 			t.Errorf("the error does not say what is needed: %v", err)
 		}
 	}
@@ -96,7 +97,7 @@ func FuzzCheckEntry(f *testing.F) {
 
 // The keys of indexes are replicated, so members that do not have the same indexes must not have the same format.
 func TestIndexesOfFormat(t *testing.T) {
-	const format, want = 7, "node: name role membership held; service: name network secret config port depends-on stack held; " +
+	const format, want = 8, "node: name role membership held; service: name network secret config port depends-on stack held; " +
 		"task: name service node service-slot service-state state desired-state network secret config volume held endpoint; " +
 		"network: name stack held ingress; cluster: name; " +
 		"secret: name stack; resource: name kind expires session owner deleting; extension: name; config: name stack; " +

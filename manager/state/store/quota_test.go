@@ -16,10 +16,10 @@ import (
 	"holdfast/manager/state/store/storetest"
 )
 
-func withQuota(t *testing.T, format uint32, quota *api.ResourceQuota) *storetest.Script {
+func withQuota(t *testing.T, quota *api.ResourceQuota) *storetest.Script {
 	s := storetest.NewLeader(t, "m", store.Options{}).Auto(true)
 	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
-		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "test", Format: format, Spec: api.ClusterSpec{ResourceQuota: quota}})
+		_, err := store.Clusters.Create(tx, &api.Cluster{ID: "test", Format: store.Format, Spec: api.ClusterSpec{ResourceQuota: quota}})
 		return err
 	}); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestQuota(t *testing.T) {
 		"one that stays":        {[]item{{"a/x", 200_000, false}, {"a/l", 100, true}}, []item{{"a/l", 200, false}}, "quota"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := withQuota(t, store.FormatQuota, quota).Store
+			s := withQuota(t, quota).Store
 			if err := setSizes(state.GoingBack(t.Context()), s, c.stored...); err != nil {
 				t.Fatalf("a rollback was refused: %v", err)
 			}
@@ -91,15 +91,8 @@ func TestQuota(t *testing.T) {
 	}
 }
 
-func TestNoQuotaInEarlierFormats(t *testing.T) {
-	s := withQuota(t, store.FormatQuota-1, &api.ResourceQuota{Bytes: 1}).Store
-	if err := setSizes(t.Context(), s, item{"a/x", 1000, false}); err != nil || store.ResourceQuotas(s.Root()) != nil {
-		t.Error(err, store.ResourceQuotas(s.Root()))
-	}
-}
-
 func TestLeasesOfOneKindLeaveRoomForOthers(t *testing.T) {
-	s := withQuota(t, store.FormatQuota, &api.ResourceQuota{Bytes: 1}).Store
+	s := withQuota(t, &api.ResourceQuota{Bytes: 1}).Store
 	n := 0
 	for ; n < 2000 && setSizes(t.Context(), s, item{fmt.Sprint("session/", n), 3500, true}) == nil; n++ {
 	}
@@ -109,7 +102,7 @@ func TestLeasesOfOneKindLeaveRoomForOthers(t *testing.T) {
 }
 
 func TestQuotaCountsUncommittedWrites(t *testing.T) {
-	s := withQuota(t, store.FormatQuota, &api.ResourceQuota{Bytes: 100_000}).Auto(false)
+	s := withQuota(t, &api.ResourceQuota{Bytes: 100_000}).Auto(false)
 	write := func(id string) error {
 		return setSizes(store.WithQueued(t.Context(), &store.Queued{}), s.Store, item{id, 60_000, false})
 	}
@@ -126,7 +119,7 @@ func TestQuotaCountsUncommittedWrites(t *testing.T) {
 // The leader counts decoded objects, and Apply and Restore count encoded ones.
 func TestUsageIsTheSameEverywhere(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		s := withQuota(t, store.FormatQuota, nil)
+		s := withQuota(t, nil)
 		one := rapid.Custom(func(rt *rapid.T) item {
 			id := rapid.SampledFrom([]string{"a/x", "A/y", "b/x"}).Draw(rt, "id")
 			return item{id, rapid.SampledFrom([]int{-1, 0, 200, 5000}).Draw(rt, "bytes"), rapid.Bool().Draw(rt, "expires")}

@@ -95,7 +95,7 @@ func (tx *Tx) checkQuota(used usage.Usage, changes []state.Change) error {
 		return nil
 	}
 	cluster := ClusterOf(tx)
-	if cluster.GetFormat() < FormatQuota {
+	if cluster == nil {
 		return nil
 	}
 	return used.Admit(growth, cluster.Spec.ResourceQuota)
@@ -105,10 +105,10 @@ func (tx *Tx) checkQuota(used usage.Usage, changes []state.Change) error {
 func ResourceBytes(tx ReadTx) uint64 { return tx.view().root.usage.Bytes() }
 
 // ResourceQuotas returns the use of the quota for all resources, and then of those for single kinds, at the last committed revision. It
-// returns nil if the cluster's format has no quota yet.
+// returns nil if there is no cluster object.
 func ResourceQuotas(tx ReadTx) []*holdfast.QuotaUse {
 	cluster := ClusterOf(tx)
-	if cluster.GetFormat() < FormatQuota {
+	if cluster == nil {
 		return nil
 	}
 	return tx.view().root.usage.Uses(cluster.Spec.ResourceQuota)
@@ -120,14 +120,11 @@ func TimeLeft(tx ReadTx, id string, spec uint64) (left time.Duration, ok bool) {
 	return tx.view().root.timesLeft.Of(id, spec)
 }
 
-// SetTimeLeft records how much of a resource's time to live remains. It does nothing before FormatTimeLeft.
+// SetTimeLeft records how much of a resource's time to live remains.
 //
 // The record creates no revision, and is replicated even if the transaction fails. If the transaction changes nothing, Update returns only
 // after the record is committed.
 func (tx *Tx) SetTimeLeft(r *api.Resource, left time.Duration) {
-	if tx.root.format < FormatTimeLeft {
-		return
-	}
 	record := holdfast.TimeLeft{ID: r.ID, SpecVersion: r.Meta.SpecVersion.Index, Nanoseconds: int64(left)}
 	tx.recorded = tx.store.queue.SetTimeLeft(tx.term, record)
 }

@@ -23,9 +23,6 @@ import (
 // maxCheckRounds limits how often a transaction is repeated for its checks.
 const maxCheckRounds = 10
 
-// formatDraft7 is the first cluster format in which every manager can compile a schema of draft 7.
-const formatDraft7 = 6
-
 // checks has the results of the checks that the runs of one transaction have asked for.
 type checks struct {
 	values  map[valueCheck]error
@@ -129,9 +126,6 @@ func (tx *Tx) CheckSchema(e *api.Extension) error {
 	switch {
 	case s.unusable != nil:
 		return errkind.Within(s.unusable, "schema.json")
-	case s.compiled != nil && s.compiled.UsesDraft7() && FormatOf(tx) < formatDraft7:
-		return errkind.Field("schema.json", "uses draft 7 of JSON Schema, which needs cluster format %d", formatDraft7).
-			WithHint("upgrade all managers, or use draft 2020-12")
 	case s.compiled != nil && s.isForced:
 		return nil
 	case s.compiled != nil:

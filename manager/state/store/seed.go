@@ -102,7 +102,7 @@ func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
 // revisions a second, so a later incarnation begins above all revisions of every earlier one, also of one that it knows nothing of. The
 // numbers stay below 2^53, which JavaScript needs to read them.
 //
-// Earlier releases counted incarnations from 1, and gave each 2^32 revisions. A migration still does.
+// Old data counts incarnations from 1, and gives each 2^32 revisions. So does managerd migrate.
 const incarnationBits = 32
 
 // NextIncarnation returns the number of an incarnation that begins now. newest is the highest revision that is known to be used.

@@ -21,8 +21,9 @@ import (
 // entries, and arrive at the same snapshots and state hashes. The limits are small, so that every part of the store has to forget things.
 func TestSameBytesForSameTransactions(t *testing.T) {
 	for format, want := range map[uint32]string{
-		2: "0ce8490c6de5394c46303c8efffdbe9a2778743ec10b997066894b70b84e0eb7",
+		2: "f2714bdd362bd5ea5bda1e06d47e12ba2c4a2c53af8a07c8cc7d6a0ae4266583",
 		6: "4d26f22ea1fc716e9880d6de9eb5762343e0d9704c7a39ac4c9c3e76549dcced",
+		7: "5a4fd2745dd00ce51590f34ebb1ae4f9ef0d1949d2460b284323d45d1c5dac24",
 	} {
 		o := store.Options{ClusterID: "c", MaxRequests: 50, MaxLog: 400, UnpackedLogBytes: 16 << 10}
 		m := storetest.NewLeader(t, "m", o).Auto(true)
@@ -60,11 +61,18 @@ func TestSameBytesForSameTransactions(t *testing.T) {
 	}
 }
 
+// firstFormatWithLimits is the first format whose writers had a quota, and recorded times to live.
+const firstFormatWithLimits = 4
+
 func createSmallCluster(tx *store.Tx, format uint32) error {
+	quota := &api.ResourceQuota{Bytes: 12 << 10}
+	if format < firstFormatWithLimits {
+		quota = nil
+	}
 	_, err := store.Clusters.Create(tx, &api.Cluster{ID: "c", Format: format, Spec: api.ClusterSpec{
 		Annotations:   api.Annotations{Name: "c"},
 		History:       api.HistoryConfig{Versions: 4, VersionBytes: 3000, Removed: types.DurationProto(time.Second)},
-		ResourceQuota: &api.ResourceQuota{Bytes: 12 << 10},
+		ResourceQuota: quota,
 	}})
 	return err
 }
@@ -95,7 +103,9 @@ func changeAtRandom(tx *store.Tx, random *rand.Rand) error {
 		return err
 	case 3:
 		if r, ok := old.(*api.Resource); ok {
-			tx.SetTimeLeft(r, time.Duration(random.IntN(60))*time.Second)
+			if left := time.Duration(random.IntN(60)) * time.Second; store.FormatOf(tx) >= firstFormatWithLimits {
+				tx.SetTimeLeft(r, left)
+			}
 		}
 		return nil
 	}

@@ -11,8 +11,8 @@ import (
 	"holdfast/manager/state/store/storetest"
 )
 
-func withLease(t *testing.T, format uint32) *storetest.Script {
-	s := withQuota(t, format, nil)
+func withLease(t *testing.T) *storetest.Script {
+	s := withQuota(t, nil)
 	if err := setSizes(t.Context(), s.Store, item{"a/x", 1, true}); err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +36,7 @@ func hasRecord(s *storetest.Script) bool {
 
 func TestTimeLeftIsReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := withLease(t, store.FormatTimeLeft)
+		s := withLease(t)
 		begin(t.Context(), s, recording).committed(t, "the record", 2)
 		restored, refounded := storetest.NewScript(t, "r", store.Options{}), storetest.NewScript(t, "n", store.Options{})
 		restored.Restore(storetest.Save(t, s.Store.Image()))
@@ -50,22 +50,10 @@ func TestTimeLeftIsReplicated(t *testing.T) {
 	})
 }
 
-func TestNoTimeLeftInEarlierFormats(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := withLease(t, store.FormatTimeLeft-1)
-		entries := len(s.Log())
-		begin(t.Context(), s, recording).committed(t, "the record", 2)
-		begin(t.Context(), s, clearing).committed(t, "its removal", 2)
-		if len(s.Log()) != entries {
-			t.Error("an entry was written")
-		}
-	})
-}
-
 // A renewal must not be acknowledged while a record exists or may still be committed.
 func TestClearingWaitsForItsCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := withLease(t, store.FormatTimeLeft).Auto(false)
+		s := withLease(t).Auto(false)
 		record := begin(t.Context(), s, recording)
 		proposed := s.Take()
 		first := begin(t.Context(), s, clearing)
@@ -92,7 +80,7 @@ func TestClearingThatIsNotCommittedFails(t *testing.T) {
 		"stopped": (*store.MemoryStore).Stop,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s := withLease(t, store.FormatTimeLeft)
+			s := withLease(t)
 			begin(t.Context(), s, recording)
 			renewal := begin(t.Context(), s.Auto(false), clearing)
 			s.Take()
@@ -104,7 +92,7 @@ func TestClearingThatIsNotCommittedFails(t *testing.T) {
 
 // A record must not apply to another spec that a later leader writes at the same revision.
 func TestRecordOfAnUncommittedSpecIsDropped(t *testing.T) {
-	s := withQuota(t, store.FormatTimeLeft, nil)
+	s := withQuota(t, nil)
 	data, err := (&holdfast.Entry{TimesLeft: []holdfast.TimeLeft{{ID: "a/x", SpecVersion: 2, Nanoseconds: 1}}}).Marshal()
 	if err != nil {
 		t.Fatal(err)

@@ -156,10 +156,6 @@ func (s *MemoryStore) unlock() {
 
 // begin returns a transaction on HEAD, which is ahead of a root.
 func (s *MemoryStore) begin(root *root, req state.Request, slow *checks) *Tx {
-	if root.format < FormatSlots { // an older manager may have forwarded it, without its origin
-		req.Origin = holdfast.Origin_ORIGIN_UNKNOWN
-	}
-
 	h := s.head
 	now, distrusted := s.stamp(h)
 	return &Tx{

@@ -8,7 +8,6 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -52,7 +51,7 @@ func hasRun(t *api.Task) bool {
 
 // failureOf returns what a suspect task says against its node.
 func failureOf(v *view, t *api.Task) failure {
-	// Format 1 stores neither time, so the last change of the task stands for both.
+	// An adopted task has neither time, so its last change stands for both.
 	endedAt := cmp.Or(t.EndedAt, t.Meta.UpdatedAt, t.Meta.CreatedAt)
 	ended, stopped := store.Time(endedAt), store.Time(cmp.Or(t.SlotState.GetStopRequestedAt(), endedAt))
 
@@ -74,7 +73,7 @@ func missedDeadline(v *view, t *api.Task, stopped time.Time) bool {
 	if s == nil || hasRun(t) {
 		return false
 	}
-	deadline, err := types.DurationFromProto(servicespec.SpecInEffect(v.cluster, s).StartDeadline)
+	deadline, err := types.DurationFromProto(s.Spec.StartDeadline)
 	if err != nil || deadline == 0 { // it has none
 		return false
 	}

@@ -22,8 +22,8 @@ func (m Managers) Matches(n *api.Node, p *api.Placement) bool {
 	return constraint.RunsOn(p.GetPlatforms(), n) && constraint.ParseSet(p.GetConstraints()).Matches(m.withRole(n))
 }
 
-// Evicts reports whether a task with a placement must leave a node. Earlier releases took any value of the label role for node.role, and
-// let malformed constraints pass. The tasks that they placed may stay, so that an upgrade stops no container.
+// Evicts reports whether a task with a placement must leave a node. A stored task may have been placed by any value of the label role, or
+// despite a malformed constraint. Such a task may stay, so that an upgrade stops no container.
 func (m Managers) Evicts(n *api.Node, p *api.Placement) bool {
 	if m.Matches(n, p) {
 		return false

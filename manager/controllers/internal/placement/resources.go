@@ -96,7 +96,7 @@ func capacityOf(n *api.Node) ledger {
 }
 
 // pick chooses the generic resources for a task that fits on the node. The engine hands them to the container as DOCKER_RESOURCE_KIND.
-// Tasks of earlier releases hold no names, but count towards the number of their kind, so enough names are free.
+// Migrated tasks may hold no names, but count towards the number of their kind, so enough names are free.
 func (h *host) pick(amounts []amount) (picked []*api.GenericResource) {
 	for _, a := range amounts {
 		if a.class != generic {

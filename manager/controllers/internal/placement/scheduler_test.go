@@ -91,14 +91,11 @@ func TestPlugins(t *testing.T) {
 }
 
 func TestAssignedAt(t *testing.T) {
-	for format, want := range map[uint32]bool{1: false, 2: true} {
-		w := newWorld(t, "a")
-		change(w, store.Clusters, "c", func(c *api.Cluster) { c.Format = format })
-		w.service("s")
-		w.task("s.1")
-		if got := w.want("s.1", "on a").AssignedAt; (got != nil) != want {
-			t.Errorf("format %d: %v", format, got)
-		}
+	w := newWorld(t, "a")
+	w.service("s")
+	w.task("s.1")
+	if w.want("s.1", "on a").AssignedAt == nil {
+		t.Error("the task does not say when it was assigned")
 	}
 }
 
@@ -124,10 +121,10 @@ func TestHome(t *testing.T) {
 	w.task("db.old", runsOn("b"), stopped)
 	w.task("db.never", rejectedOn("a"), func(t *api.Task) { t.SpecVersion = &api.Version{Index: 9} })
 	w.task("db.failed", rejectedOn("b"), func(t *api.Task) { t.Slot = 2 })
-	w.task("db.format1")
-	w.want("db.format1", "on b")
-	w.task("db.format2", home("b"))
-	w.want("db.format2", "on b")
+	w.task("db.adopted")
+	w.want("db.adopted", "on b")
+	w.task("db.homed", home("b"))
+	w.want("db.homed", "on b")
 	w.task("web.1", home("b"))
 	w.want("web.1", "on a")
 
@@ -211,7 +208,7 @@ func TestFailingNodes(t *testing.T) {
 	}
 }
 
-// A task of format 1 does not say when it was stopped. It must not look like a fresh failure to each new leader.
+// An adopted task does not say when it was stopped. It must not look like a fresh failure to each new leader.
 func TestFailingNodesWithoutStopTimes(t *testing.T) {
 	for name, c := range map[string]struct {
 		preparedFor, stoppedFor time.Duration

@@ -15,8 +15,6 @@ import (
 type view struct {
 	tx        store.ReadTx
 	now       time.Time
-	cluster   *api.Cluster // may be nil
-	format    uint32
 	logDriver *api.Driver // the cluster's default
 	services  map[string]*api.Service
 }
@@ -24,7 +22,7 @@ type view struct {
 func newView(tx store.ReadTx, now time.Time) *view {
 	v := &view{tx: tx, now: now, services: map[string]*api.Service{}}
 	if c := store.ClusterOf(tx); c != nil {
-		v.cluster, v.format, v.logDriver = c, c.Format, c.Spec.TaskDefaults.LogDriver
+		v.logDriver = c.Spec.TaskDefaults.LogDriver
 	}
 	return v
 }
@@ -78,7 +76,7 @@ func (v *view) homeOf(s *api.Service, t *api.Task) (found origin, err error) {
 	task.Sort(history)
 	if t.SlotState != nil {
 		found.id, found.hostname = t.SlotState.Home, t.SlotState.HomeHostname
-	} else if i := slices.IndexFunc(history, hasRun); i >= 0 { // format 1 stores no home
+	} else if i := slices.IndexFunc(history, hasRun); i >= 0 { // the task was adopted
 		found.id = history[i].NodeID
 	}
 	for _, other := range history {

@@ -9,7 +9,7 @@ import (
 	"holdfast/manager/internal/docker/dockerview"
 )
 
-// Docker's clients get Swarm's words for why a task is pending. Before format 4, package dockerview must parse the texts.
+// Docker's clients get Swarm's words for why a task is pending.
 func TestReasonsForDockerClients(t *testing.T) {
 	for why, want := range map[refusal]string{
 		constrained:                              "(scheduling constraints not satisfied on 2 nodes)",
@@ -20,13 +20,11 @@ func TestReasonsForDockerClients(t *testing.T) {
 		drained:                                  "(2 nodes not available for new tasks): 2 nodes are drained",
 		refusal(taskreason.Plugin).with("log x"): "(missing plugin on 2 nodes): 2 nodes are without the log plugin x",
 	} {
-		for _, format := range []uint32{taskreason.Format - 1, taskreason.Format} {
-			stored := &api.Task{Status: api.TaskStatus{State: api.TaskState_PENDING}}
-			noNode(refusals{why: 2}).Set(&stored.Status, format)
-			got := dockerview.Task(stored).Status
-			if strings.TrimPrefix(got.Err, "no suitable node ") != want || got.Message != "pending task scheduling" {
-				t.Errorf("%s: got %q and %q, want %q", why, got.Message, got.Err, want)
-			}
+		stored := &api.Task{Status: api.TaskStatus{State: api.TaskState_PENDING}}
+		noNode(refusals{why: 2}).Set(&stored.Status)
+		got := dockerview.Task(stored).Status
+		if strings.TrimPrefix(got.Err, "no suitable node ") != want || got.Message != "pending task scheduling" {
+			t.Errorf("%s: got %q and %q, want %q", why, got.Message, got.Err, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ type world struct {
 
 func newWorld(t testing.TB, nodes ...string) *world {
 	w := &world{t: t, MemoryStore: storetest.NewLoop(t, store.Options{Clock: time.Now}).Store}
-	create(w, store.Clusters, &api.Cluster{ID: "c", Format: store.FormatSlots})
+	create(w, store.Clusters, &api.Cluster{ID: "c", Format: store.Format})
 	for _, id := range nodes {
 		create(w, store.Nodes, newNode(id))
 	}

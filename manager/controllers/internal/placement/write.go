@@ -75,7 +75,7 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 			continue
 		}
 		if d.host == nil {
-			d.wait.Set(&t.Status, w.head.format)
+			d.wait.Set(&t.Status)
 		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
 			return err
 		} else if err != nil {
@@ -93,10 +93,8 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 func (w *writer) assign(t *api.Task, s *api.Service, d decision) error {
 	t.NodeID, t.AssignedGenericResources = d.host.id, d.resources
 	t.Status.State = api.TaskState_ASSIGNED
-	taskreason.AssignedTo(d.host.name()).Set(&t.Status, w.head.format)
-	if w.head.format >= store.FormatSlots {
-		t.AssignedAt = store.Timestamp(w.tx.Now())
-	}
+	taskreason.AssignedTo(d.host.name()).Set(&t.Status)
+	t.AssignedAt = store.Timestamp(w.tx.Now())
 	t.Volumes = d.volumes
 	if len(d.volumes) > 0 {
 		t.VolumeWait = api.VolumeWait_VOLUME_WAIT_ATTACHMENT

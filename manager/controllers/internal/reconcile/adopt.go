@@ -9,15 +9,15 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// adopt gives a state to a slot that has none, because its tasks were written in cluster format 1 or by SwarmKit. Only here is state
-// derived from the task history.
+// adopt gives a state to a slot that has none, because its tasks were written by another orchestrator, such as SwarmKit's. Only here is
+// state derived from the task history.
 func (c classifier) adopt(s *slot) {
 	// The state goes to the current task, or else to the newest.
 	i := slices.IndexFunc(s.tasks, func(t *draft) bool { return task.Current(t.Task) })
 	vacant := i < 0
 	i = max(i, 0)
 	t, history := s.tasks[i], s.tasks[i+1:]
-	if c.stateOf(t.stored) != nil || t.DesiredState == api.TaskState_REMOVE {
+	if t.stored.SlotState != nil || t.DesiredState == api.TaskState_REMOVE {
 		return
 	}
 	if last := slices.IndexFunc(history, (*draft).hasRun); last >= 0 {

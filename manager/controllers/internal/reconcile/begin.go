@@ -31,7 +31,6 @@ type beginning struct {
 	rolledOut *api.RolledOut
 	verdict   *api.Verdict
 	clock     clock
-	format    format
 }
 
 // decide returns the transition that begins a rollout, or that prepares one which a user has resumed or rolled back. Otherwise it is nil.
@@ -47,9 +46,9 @@ func (b beginning) decide(slots []*slot) *transition {
 	case b.rollout.idle():
 		return nil
 	}
-	// A rollout that began in an earlier format gets its RolledOut here, too.
+	// A rollout that was begun without RolledOut, as by SwarmKit, gets it here too.
 	rolledOut := b.rolledOut
-	if rolledOut == nil && b.format.storesFormat3() && !b.rollout.rollback {
+	if rolledOut == nil && !b.rollout.rollback {
 		rolledOut = findEarlierSpec(slots)
 	}
 	if status == b.rollout.status && rolledOut == b.rolledOut {
@@ -87,11 +86,10 @@ func (b beginning) prepare(status *api.UpdateStatus, slots []*slot) *api.UpdateS
 // wasStoppedByUpdate reports whether an update is the reason why a task's slot does not serve. A slot for which there never was room must
 // not count, because the rollout would wait for it for ever.
 func (b beginning) wasStoppedByUpdate(t *draft) bool {
-	// The earlier formats do not record that. There, a slot that has the new spec may have been stopped before the rollout was paused.
+	// A rollout without a record of its progress has not recorded that either. A slot with the new spec may have been stopped before a pause.
 	status := b.rollout.status
 	hasBegunBefore := status.GetRetrying() || (status.GetStartedAt() != nil && status.State == api.UpdateStatus_UPDATING)
-	isFromEarlierFormat := hasBegunBefore && status.Progress == nil
-	mustGuess := !b.format.storesInterruptions() || isFromEarlierFormat
+	mustGuess := hasBegunBefore && status.Progress == nil
 	hasNewSpec := !t.outdated && t.stored != nil
 
 	return b.rollout.isInterrupted(t) || (mustGuess && hasNewSpec)

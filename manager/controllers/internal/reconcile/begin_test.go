@@ -6,7 +6,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/terminal/display"
-	"holdfast/manager/state/store"
 )
 
 func TestBeginning(t *testing.T) {
@@ -17,18 +16,16 @@ func TestBeginning(t *testing.T) {
 		return func(f *fixture) { f.Tasks[0].SlotState = &api.SlotState{Interrupted: true, ServedBefore: n} }
 	}
 	changedAgain := func(f *fixture) { f.Service.UpdateStatus, f.Service.RolledOut.Task.GetContainer().Image = nil, "first" }
-	format2 := func(f *fixture) { f.Format = store.FormatSlots }
 	runStage(t, []stageCase[string]{
 		{"nothing is outdated", scene{tasks: "1@a running"}, "nothing"},
 		{"a task is", scene{tasks: "1@a running old, 2 unplaced old"}, `updating, 1 served, from "app:0"`},
 		{"its spec has never run", scene{tasks: "1 unplaced old"}, `updating, 0 served, from ""`},
 		{"it has run before a restart", scene{tasks: "1@a failed old stopped, 1 new old held"}, `updating, 0 served, from "app:0"`},
-		{"format 2 has no RolledOut", scene{"1@a running old", nil, with{format2}}, `updating, 1 served, from ""`},
 		{"the rollout goes on", scene{"1@a running old", nil, with{inUpdate}}, "nothing"},
 		{"it was resumed", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed, interrupted}}, `updating, 2 served, from "app:0"`},
 		{"a slot had no room", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed}}, `updating, 1 served, from "app:0"`},
 		{"after an upgrade", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed, upgraded}}, `updating, 2 served, from "app:0"`},
-		{"from format 1", scene{"1@a failed, 2@a running old", nil, with{inUpdate, upgraded}}, `updating, 2 served, from "app:0"`},
+		{"it has no record of its progress", scene{"1@a failed, 2@a running old", nil, with{inUpdate, upgraded}}, `updating, 2 served, from "app:0"`},
 		{"it was overtaken", scene{"1@a running old", nil, with{inUpdate, changedAgain}}, `updating, 1 served, from "first"`},
 		{
 			"an interrupted slot is still missed",

@@ -12,13 +12,11 @@ import (
 
 // classifier is stage 1. It makes a draft of each task, groups the drafts by their slots, and finds the current and the outdated ones.
 type classifier struct {
-	service    *api.Service // nil if it was removed
-	spec       *serviceSpec
-	homes      *homes
-	remembered map[string]*api.SlotState // see Input.Remembered
-	clock      clock
-	format     format
-	cluster    Cluster
+	service *api.Service // nil if it was removed
+	spec    *serviceSpec
+	homes   *homes
+	clock   clock
+	cluster Cluster
 }
 
 func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
@@ -47,8 +45,7 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 
 // wasAway reports whether the node of a task is down, or has returned since the current task of its slot went to another one.
 func (c classifier) wasAway(t, current *draft) bool {
-	// If the first home always wins, the task would hold up the update for as long as its node is away.
-	if t.node == nil || c.homes.firstWins {
+	if t.node == nil {
 		return false
 	}
 
@@ -90,20 +87,14 @@ func (c classifier) groupNamesakes(tasks []*api.Task) map[string][]*draft {
 func (c classifier) draftOf(stored *api.Task) *draft {
 	t := *stored
 	t.SlotState = &api.SlotState{}
-	if state := c.stateOf(stored); state != nil {
-		*t.SlotState = *state
+	if stored.SlotState != nil {
+		*t.SlotState = *stored.SlotState
 	}
-	// A task from format 1 has no AssignedAt, and holds its virtual IPs and ports only with this field.
-	lacksAssignedAt := t.AssignedAt == nil && t.Endpoint != nil && task.OnNode(stored)
-	if lacksAssignedAt && c.format.storesSlotState() {
+	// A task that another scheduler has assigned lacks AssignedAt, and holds its virtual IPs and ports only with this field.
+	if t.AssignedAt == nil && t.Endpoint != nil && task.OnNode(stored) {
 		t.AssignedAt = t.Meta.UpdatedAt
 	}
 	return &draft{Task: &t, stored: stored, node: c.cluster.Node(t.NodeID)}
-}
-
-// stateOf returns the state of a task, or nil if that is unknown.
-func (c classifier) stateOf(t *api.Task) *api.SlotState {
-	return cmp.Or(t.SlotState, c.remembered[t.ID])
 }
 
 // isOutdated reports whether a task must be replaced because the spec of its service has changed.

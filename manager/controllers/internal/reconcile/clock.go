@@ -91,7 +91,7 @@ func (c clock) killedBy(t *draft) time.Time {
 	if d := t.Spec.GetContainer().GetStopGracePeriod(); d != nil {
 		grace = duration(d)
 	}
-	requested := store.Time(cmp.Or(t.SlotState.StopRequestedAt, t.Meta.UpdatedAt)) // format 1 has no SlotState
+	requested := store.Time(cmp.Or(t.SlotState.StopRequestedAt, t.Meta.UpdatedAt)) // an adopted task has no such time
 	// The grace period begins only when the engine hears of the request.
 	heard := latest(requested, c.heardSince(t.node))
 	return heard.Add(grace).Add(reportMargin)
@@ -104,7 +104,7 @@ func (c clock) startDeadline(t *draft, spec *serviceSpec) (deadline time.Time, a
 	if limit == 0 || !preparing {
 		return deadline, false
 	}
-	assigned := store.Time(cmp.Or(t.AssignedAt, t.Meta.UpdatedAt)) // format 1 has no AssignedAt
+	assigned := store.Time(cmp.Or(t.AssignedAt, t.Meta.UpdatedAt)) // an adopted task has no such time
 	// After an election or an outage of the node, its report may still be on the way.
 	reportedBy := c.heardSince(t.node).Add(min(limit, reportMargin))
 	return latest(assigned.Add(limit), reportedBy), true

@@ -169,7 +169,7 @@ func (d decider) decideFinal(s *slot) decision {
 	switch {
 	case s.needsUpdate() && !rolloutIsHeldUp && !waitsForItsTurn:
 		return replaceBecause("")
-	case task.Ended(t.Task): // format 1 has left its desired state as it was
+	case task.Ended(t.Task): // an adopted task may have ended for good, and still be wanted
 		return decision{action: actionFinish}
 	}
 	return decision{action: actionNone}

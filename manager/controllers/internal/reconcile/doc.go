@@ -45,7 +45,7 @@
 // working task away, and therefore must not happen in too many slots at once. A job has no rollout: see pass.runJob and job.go.
 //
 // The input of a stage is a struct with the facts that it may read. Several stages share some of them, which answer questions and change
-// nothing: clock, format, serviceSpec, rollout, templates, homes, outages and evictions. stages.go gives each stage its share.
+// nothing: clock, serviceSpec, rollout, templates, homes, outages and evictions. stages.go gives each stage its share.
 //
 // Only the editor in edit.go creates tasks. It asks the startGate in start.go whether a held task may start.
 //
@@ -93,5 +93,5 @@
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //
 // A rule that compares a time with clock.passed needs a timer in timers.go or in its result, or no pass is made when that time has come. A
-// rule that stores a new field must ask the format first. docs/reference/orchestration.md describes the rules for operators.
+// rule that stores a new field must wait for the cluster format that has it. docs/reference/orchestration.md describes the rules for operators.
 package reconcile

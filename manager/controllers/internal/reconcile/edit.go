@@ -20,7 +20,6 @@ type editor struct {
 	keepers   func() keepers
 	gate      startGate
 	clock     clock
-	format    format
 	nodes     nodes
 
 	isAwaitedAsComplete func() bool
@@ -63,7 +62,7 @@ func (e *editor) takeTurn(turn turn) {
 		served := t.runs()
 		e.replace(s, next, whyUpdated)
 		if served {
-			e.rollout.interrupt(s.current, e.format)
+			e.rollout.interrupt(s.current)
 		}
 	case preparesFirst:
 		state := e.inheritance(s, next)
@@ -98,7 +97,7 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 		}
 		var state api.SlotState
 		e.homes.set(&state, e.homes.ofVacant(e.service.Homes, s.Number))
-		state.DataUntried = state.Home != "" && e.format.storesFormat3() // the spec may have changed since the slot was vacated
+		state.DataUntried = state.Home != "" // the spec may have changed since the slot was vacated
 		// A slot that is added takes no part in the rollout. It begins with a result, so that it neither delays nor fails it.
 		// But after a stop, there is nothing else to judge the update by.
 		if e.rollout.active && !next.earlier && (hasOthers || e.service.Verdict == nil) {
@@ -172,11 +171,9 @@ func (e *editor) beginHandover(s *slot, next *template, target string) {
 // finish records that a task has ended for good. It gets SwarmKit's desired state, since tools take all others for busy.
 func (e *editor) finish(t *draft) {
 	t.SlotState.Final, t.SlotState.Wait = true, api.SlotState_NOTHING
-	switch {
-	case !e.format.storesSlotState(): // an older leader would take the slot for vacant, and run it again
-	case e.spec.isJob() && task.Complete(t.Task):
+	if e.spec.isJob() && task.Complete(t.Task) {
 		t.DesiredState = max(t.DesiredState, api.TaskState_COMPLETE)
-	default:
+	} else {
 		t.DesiredState = api.TaskState_SHUTDOWN
 	}
 }
@@ -225,7 +222,7 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 		if forced && e.homes.mayBeSpread(t, e.keepers) {
 			e.homes.giveUp(&state)
 		}
-		state.DataUntried = state.Home != "" && e.format.storesFormat3()
+		state.DataUntried = state.Home != ""
 		if e.replacesServer(t) && !e.isMeantToEnd(s) {
 			state.MustStayUp = types.DurationProto(e.rollout.failureWindow())
 		}
@@ -253,7 +250,7 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 // condition any, that goes for every task. With the others, only the slot's past tells a server from a program that runs to an end.
 func (e *editor) replacesServer(t *draft) bool {
 	isRestarted := e.spec.Task.Restart.GetCondition() == api.RestartPolicy_ANY
-	if isRestarted || e.spec.isJob() || !e.format.storesEarlyExits() {
+	if isRestarted || e.spec.isJob() {
 		return false
 	}
 	// A program that fails halfway through its work, again and again, has not stayed up.

@@ -11,7 +11,6 @@ type evictions struct {
 	spec    *serviceSpec
 	rollout *rollout
 	clock   clock
-	format  format
 	cluster Cluster
 }
 
@@ -52,8 +51,7 @@ func (e *evictions) endsForGood(t *draft) bool {
 	hasHadItsRun := e.rollout.runsOnce(t) && t.mayHaveStarted()
 	// Only ctl's drain moves such a task, because that promises to stop nothing that has no successor.
 	drainMovesIt := isDrained(t.node) && t.node.Spec.Drain != nil && !t.node.Spec.Drain.Evict
-	// Format 1 cannot store that a task is final.
-	return hasHadItsRun && !drainMovesIt && !e.spec.isGlobal() && e.format.storesSlotState()
+	return hasHadItsRun && !drainMovesIt && !e.spec.isGlobal()
 }
 
 // violatesConstraints reports whether a task's node has changed, so that it no longer fits. That is no rolling update, and must not be able

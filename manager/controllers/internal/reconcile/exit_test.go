@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/state/store"
 )
 
 func restartsOnFailure(s *api.ServiceSpec) {
@@ -24,9 +23,6 @@ func TestExitWithZeroInAnUpdate(t *testing.T) {
 		"had not stayed up":        {func(f *fixture) { f.pass(time.Second) }, time.Second, api.UpdateStatus_COMPLETED},
 		"had run to its end":       {func(f *fixture) { f.pass(time.Hour); f.report("t1 complete") }, time.Second, api.UpdateStatus_COMPLETED},
 		"is awaited as complete":   {func(f *fixture) { f.pass(time.Hour); f.isAwaited = true }, time.Second, api.UpdateStatus_COMPLETED},
-		"in format 4": {
-			func(f *fixture) { f.pass(time.Hour); f.Format = store.FormatEarlyExits - 1 }, time.Second, api.UpdateStatus_COMPLETED,
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, restartsOnFailure)

@@ -37,7 +37,7 @@ func newFixture(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 
 func withoutTasks(t *testing.T, options ...func(*api.ServiceSpec)) *fixture {
 	f := &fixture{t: t, nodes: map[string]*api.Node{}, maxSlots: 100}
-	f.Input = Input{Cluster: f, Format: store.Format, Now: time.Unix(1e9, 0), Service: &api.Service{ID: "s", Spec: api.ServiceSpec{
+	f.Input = Input{Cluster: f, Now: time.Unix(1e9, 0), Service: &api.Service{ID: "s", Spec: api.ServiceSpec{
 		Mode: &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
 		Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "app:1"}}},
 	}}}

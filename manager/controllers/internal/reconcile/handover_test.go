@@ -217,9 +217,8 @@ func TestDrainLimits(t *testing.T) {
 
 func TestFateOfAnIncumbent(t *testing.T) {
 	const hour = time.Hour
-	firstHomeWins := func(f *fixture) { f.FirstHomeWins = true }
-	lostLongAgo := with{aIsDownFor(hour), firstHomeWins}
-	restored := with{aIsDownFor(hour), firstHomeWins, func(f *fixture) { f.nodes["a"].Status.Unheard = true }}
+	lostLongAgo := with{aIsDownFor(hour)}
+	restored := with{aIsDownFor(hour), func(f *fixture) { f.nodes["a"].Status.Unheard = true }}
 	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
 	runStage(t, []stageCase[fate]{
 		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
@@ -234,11 +233,10 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"but without its data", scene{"1@a running, 1@b running young home=a", specs{volume}, with{aIsDownFor(hour)}}, stays},
 		{"it has newer data", scene{"1@a running, 1@b running home=a", specs{volume}, with{aIsDownFor(hour)}}, stops},
 		{"the node returns too late", scene{"1@a running, 1@b running home=a", specs{volume}, nil}, stops},
-		{"but the service is old", scene{"1@a running, 1@b running home=a", specs{volume}, with{firstHomeWins}}, reinstated},
 		{"a sticky slot loses its node", scene{"1@a running, 1 new held", specs{sticky}, with{aIsDownFor(hour)}}, reinstated},
 		{"a restore waits for the home", scene{"1@a running, 1@b ready held home=a", specs{volume}, restored}, reinstated},
-		{"but not for an earlier home", scene{"1@a running, 1@b ready held home=b", specs{volume}, restored}, stays},
-		{"nor does a slot that became sticky later", scene{"1@a running, 1@b ready held home=b", specs{volume, sticky}, lostLongAgo}, stays},
+		{"but not for an earlier home", scene{"1@a running, 1@b ready held home=b", specs{volume}, restored}, stops},
+		{"nor does a slot that became sticky later", scene{"1@a running, 1@b ready held home=b", specs{volume, sticky}, lostLongAgo}, stops},
 		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
 		{"it has settled during a drain", scene{"1@a running home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained}}, stays},
 		{"its home was removed", scene{"1@a running young home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained, bIsGone}}, stays},

@@ -17,7 +17,6 @@ type history struct {
 	limit          int // see Input.HistoryLimit
 	serviceRemoved bool
 	clock          clock
-	format         format
 }
 
 // prune deletes the tasks of a slot that were removed, and those beyond the history limit.
@@ -69,9 +68,6 @@ func (h history) tasksPerSlot() int {
 func (h history) needed(s *slot) int {
 	awaitsNode := s.current != nil && !task.Assigned(s.current.Task)
 	switch {
-	case !h.format.storesSlotState():
-		// The next leader counts the attempts in the history, and the scheduler looks for the home there.
-		return max(1, count(h.spec.Task.Restart.GetMaxAttempts()))
 	case len(h.spec.DependsOn) > 0:
 		// One task shows that the service has started before.
 		return 1

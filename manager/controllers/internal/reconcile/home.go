@@ -19,23 +19,20 @@ type home struct{ id, hostname string }
 // homes knows where the slots of a service have their data.
 //
 // A slot with a local volume has a home, and the scheduler returns it there if it can. A volume is only a preference, so a slot that keeps
-// failing at home tries other nodes, unless its service is sticky or has the legacy defaults. Each task stores the home of its slot, and
+// failing at home tries other nodes, unless its service is sticky. Each task stores the home of its slot, and
 // hands it on to its successor. While a slot is vacant, Service.Homes stores it.
 type homes struct {
-	enabled   bool            // the service's slots return to the nodes where they ran
-	firstWins bool            // see Input.FirstHomeWins
-	chosen    map[uint64]home // where users have sent slots back to, by the numbers of the slots
-	spec      *serviceSpec
-	rollout   *rollout
-	clock     clock
-	format    format
-	nodes     nodes
+	enabled bool            // the service's slots return to the nodes where they ran
+	chosen  map[uint64]home // where users have sent slots back to, by the numbers of the slots
+	spec    *serviceSpec
+	rollout *rollout
+	clock   clock
+	nodes   nodes
 }
 
 func newHomes(in Input, spec *serviceSpec, r *rollout, c clock) *homes {
 	h := &homes{
-		enabled: localdata.HasHomes(&spec.ServiceSpec), firstWins: in.FirstHomeWins,
-		spec: spec, rollout: r, clock: c, format: format(in.Format), nodes: in.Cluster,
+		enabled: localdata.HasHomes(&spec.ServiceSpec), spec: spec, rollout: r, clock: c, nodes: in.Cluster,
 	}
 	for _, d := range in.Service.GetLeftData() {
 		if d.Decision != api.LeftData_GO_BACK || !h.enabled {
@@ -51,10 +48,7 @@ func newHomes(in Input, spec *serviceSpec, r *rollout, c clock) *homes {
 
 // set stores a home in the state of a task.
 func (h *homes) set(state *api.SlotState, to home) {
-	state.Home, state.HomeHostname = to.id, ""
-	if h.format.storesFormat3() {
-		state.HomeHostname = to.hostname
-	}
+	state.Home, state.HomeHostname = to.id, to.hostname
 }
 
 // of returns the home of a task's slot: the one that the task has inherited, or the task's own node once that has taken its place.
@@ -109,12 +103,12 @@ func (h *homes) hasUsedData(t *draft) bool { return h.hasSettled(t) && h.of(t).i
 
 // isSettling reports whether a task runs away from its home, so that record has more to store once it has settled.
 func (h *homes) isSettling(t *draft) bool {
-	return h.format.storesFormat3() && h.enabled && t.runs() && t.SlotState.Home != t.NodeID
+	return h.enabled && t.runs() && t.SlotState.Home != t.NodeID
 }
 
 // record stores the home of a slot in its running task. The hostname must be there before the node is removed.
 func (h *homes) record(t *draft) {
-	if !h.format.storesFormat3() || !h.enabled || !t.runs() {
+	if !h.enabled || !t.runs() {
 		return
 	}
 	state := t.SlotState
@@ -129,7 +123,7 @@ func (h *homes) record(t *draft) {
 
 // giveUp lets the successor of a task go to any node. next is the successor's state.
 func (h *homes) giveUp(next *api.SlotState) {
-	if h.format.storesLeftData() && next.Home != "" {
+	if next.Home != "" {
 		next.FormerHome = &api.SlotHome{NodeID: next.Home, Hostname: next.HomeHostname}
 	}
 	h.set(next, home{})
@@ -137,9 +131,8 @@ func (h *homes) giveUp(next *api.SlotState) {
 
 // triesAnotherNode reports whether the successor of a task that has failed leaves its home. next is the successor's state.
 func (h *homes) triesAnotherNode(t *draft, next *api.SlotState) bool {
-	staysAtHome := h.spec.Sticky || h.spec.legacyDefaults
 	failedAtHome := h.enabled && t.NodeID == next.Home
-	if !h.format.storesFormat3() || staysAtHome || !failedAtHome {
+	if h.spec.Sticky || !failedAtHome {
 		return false
 	}
 	// A new spec that rejects the old data would succeed on an empty volume. So it must fail its update instead.
@@ -166,7 +159,7 @@ func (h *homes) holdsPlaceAtHome(t *draft) bool {
 // isSuperseded reports whether such an incumbent has lost its claim, because another node has become the home. If it got the slot back, it
 // would hide all that was written there.
 func (h *homes) isSuperseded(incumbent, successor *draft) bool {
-	if h.firstWins || !h.hasTheData(incumbent) {
+	if !h.hasTheData(incumbent) {
 		return false
 	}
 	now := h.of(successor).id
@@ -198,7 +191,7 @@ func (h *homes) mayBeSpread(t *draft, keepers func() keepers) bool {
 // remember returns a value for Service.Homes that has the homes of some tasks, whose slots are about to be vacant. It is the given one if
 // that has them already. highestKept is the highest number among the slots that stay.
 func (h *homes) remember(stored []*api.SlotHome, leaving []*draft, highestKept uint64) []*api.SlotHome {
-	if !h.enabled || !h.format.storesSlotState() {
+	if !h.enabled {
 		return stored
 	}
 	for _, t := range leaving {
@@ -207,7 +200,7 @@ func (h *homes) remember(stored []*api.SlotHome, leaving []*draft, highestKept u
 		h.set(&state, cmp.Or(h.of(t), t.formerHome()))
 
 		next := &api.SlotHome{Slot: t.Slot, NodeID: state.Home, Hostname: state.HomeHostname}
-		next.PassedOver = t.Slot < highestKept && h.format.storesPassedOver()
+		next.PassedOver = t.Slot < highestKept
 		i, found := findHome(stored, t.Slot)
 		if found && stored[i].Equal(next) || state.Home == "" || t.Slot > localdata.MaxSlot {
 			continue

@@ -37,22 +37,3 @@ func TestSlotWaitsForItsDataAfterARestore(t *testing.T) {
 		{"the machine has joined again", scene{"1@a running", data, append(silent, joinsAgain)}, false},
 	}, func(p *pass) bool { return p.outages.boundToNode(p.slots.all[0].current) })
 }
-
-// The record of the node that a slot returns to is about to end, so it must not keep out that of the node which the slot leaves.
-func TestReturnWithTheMostRecords(t *testing.T) {
-	f := newFixture(t, volume)
-	f.FirstHomeWins = true
-	f.Service.LeftData = []*api.LeftData{{Slot: 1, NodeID: "x"}, {Slot: 1, NodeID: "y"}, {Slot: 1, NodeID: "z"}}
-	f.report("t1@a running")
-
-	f.nodeA(down)
-	f.pass(noticeDelay)
-	f.report("t2@b running")
-	f.pass(time.Hour)
-	f.nodeA(up)
-
-	f.want("t1 running, t2 shutdown")
-	if got, want := list(f.Service.LeftData, (*api.LeftData).GetNodeID), "x, y, z, b"; got != want {
-		t.Errorf("data was left on %s, want %s", got, want)
-	}
-}

@@ -12,21 +12,14 @@ type Input struct {
 	Tasks   []*api.Task
 	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
 	// A service of a stack also has those of the removed services whose local volumes it takes over.
-	Namesakes []*api.Task
-	// Remembered has the states of tasks, by their IDs, that format 1 could not store. The result stores them.
-	Remembered map[string]*api.SlotState
+	Namesakes  []*api.Task
 	Dependency Unmet
 	Cluster    Cluster
 	Balancer   Balancer
 
-	HistoryLimit int    // tasks to keep in each slot; a negative number keeps all
-	Format       uint32 // of the cluster
+	HistoryLimit int // tasks to keep in each slot; a negative number keeps all
 	Now          time.Time
 	LeaderSince  time.Time // before it, there may have been no leader to hear the engines
-	// LegacyDefaults is set if the service has the defaults of release 0.3.0: see servicespec.HasLegacyDefaults.
-	LegacyDefaults bool
-	// FirstHomeWins is set if a node that returns takes its slots back at any time: see servicespec.FirstHomeWins.
-	FirstHomeWins bool
 	// ClockDistrusted is set if Now may be wrong. Then no task is given up, and no scheduled run begins.
 	ClockDistrusted bool
 	// Confirmed returns until when the states of a node's tasks are known to have been true. If it is nil, that is now.

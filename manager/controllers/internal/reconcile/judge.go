@@ -37,7 +37,6 @@ type judge struct {
 	tasks   []*api.Task // to describe one that has failed
 	rollout *rollout
 	clock   clock
-	format  format
 	nodes   nodes
 }
 
@@ -138,7 +137,7 @@ func (j judge) watchProgress(found *survey, stoppedFirst api.UpdateProgress_Stop
 		message += "; the old task keeps running; to stop it and force the update, scale the service to 0 and back"
 	}
 
-	status.Progress.StoppedFirst, status.Progress.Stalled = stoppedFirst, stalled && j.format.storesFormat3()
+	status.Progress.StoppedFirst, status.Progress.Stalled = stoppedFirst, stalled
 	if !j.rollout.rollback { // the message of a rollback says why there is one
 		status.Message = message + stoppedFirstNote(stoppedFirst)
 	}
@@ -154,9 +153,8 @@ func (j judge) fail(why string) ruling {
 	if was.Canary.GetPromoted() { // it is not held a second time when it is resumed
 		status.Canary = was.Canary
 	}
-	if j.format.storesInterruptions() { // guard.excuseDisplaced needs it during the pause
-		status.Progress = &api.UpdateProgress{IdleSlots: was.GetProgress().GetIdleSlots()}
-	}
+	// guard.excuseDisplaced needs this during the pause.
+	status.Progress = &api.UpdateProgress{IdleSlots: was.GetProgress().GetIdleSlots()}
 	failed := &transition{status: status, rolledOut: j.rollout.before}
 	switch {
 	case j.rollout.rollback:

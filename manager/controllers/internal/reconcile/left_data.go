@@ -31,12 +31,12 @@ type leftData struct {
 }
 
 // newLeftData returns the records of a service, which is nil if it was removed.
-func newLeftData(s *api.Service, h *homes, f format) *leftData {
+func newLeftData(s *api.Service, h *homes) *leftData {
 	if s == nil {
 		return &leftData{homes: h}
 	}
 	return &leftData{
-		all: s.LeftData, adds: f.storesLeftData() && localdata.Matters(&s.Spec), isCache: servicelabel.HasCacheVolumes(&s.Spec), homes: h,
+		all: s.LeftData, adds: localdata.Matters(&s.Spec), isCache: servicelabel.HasCacheVolumes(&s.Spec), homes: h,
 	}
 }
 
@@ -82,7 +82,7 @@ func (l *leftData) add(t *draft, left home) {
 // seenFrom returns a record that says whether the current task of its slot is on a namesake. A task that has not run changes nothing.
 func (l *leftData) seenFrom(t *draft, d *api.LeftData) *api.LeftData {
 	isOnNamesake := localdata.IsNamesake(l.homes.nodes.Node(t.NodeID), d)
-	if !l.homes.format.storesNamesakes() || !t.hasRun() || d.OnNamesake == isOnNamesake {
+	if !t.hasRun() || d.OnNamesake == isOnNamesake {
 		return d
 	}
 	d = d.Copy()

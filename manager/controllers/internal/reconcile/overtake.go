@@ -20,14 +20,13 @@ type overtaking struct {
 	monitor time.Duration
 	cluster Cluster
 	clock   clock
-	format  format
 }
 
 // decide returns the transition that records the spec of an overtaken update, once that has worked. Otherwise it is nil.
 func (o overtaking) decide(slots []*slot) *transition {
 	r := o.rollout
 	goesForward := r.before != nil && !r.rollback && !r.returns
-	if !goesForward || !o.format.storesPromotions() {
+	if !goesForward {
 		return nil
 	}
 

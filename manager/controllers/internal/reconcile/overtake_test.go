@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/manager/state/store"
 )
 
 func TestOvertaking(t *testing.T) {
@@ -29,7 +28,6 @@ func TestOvertaking(t *testing.T) {
 	returns := func(f *fixture) { f.Service.RolledOut.Task = f.Service.Spec.Task.Copy() }
 	silent := func(f *fixture) { f.Confirmed = func(string) time.Time { return f.Now.Add(-time.Hour) } }
 	secretRemoved := func(f *fixture) { f.lacksSecret = true }
-	format3 := func(f *fixture) { f.Format = store.FormatCanaries }
 
 	runStage(t, []stageCase[string]{
 		{"the overtaken spec has stayed up", scene{twoOld, nil, with{inUpdate, overtaken}}, "app:0"},
@@ -49,7 +47,6 @@ func TestOvertaking(t *testing.T) {
 		{"its secret was removed", scene{twoOld, nil, with{inUpdate, overtaken, secretRemoved}}, ""},
 		{"it is being rolled back", scene{twoOld, nil, with{inRollback, overtaken}}, ""},
 		{"the recorded spec is deployed again", scene{twoOld, nil, with{inUpdate, returns}}, ""},
-		{"format 3 records no promotions", scene{twoOld, nil, with{inUpdate, overtaken, format3}}, ""},
 	}, func(p *pass) string {
 		if found := p.overtaking().decide(p.slots.all); found != nil {
 			return found.rolledOut.Task.GetContainer().Image

@@ -13,9 +13,8 @@ type pass struct {
 	in Input
 
 	// These facts stay the same throughout the pass.
-	spec   *serviceSpec
-	clock  clock
-	format format
+	spec  *serviceSpec
+	clock clock
 
 	// These follow from the update status. readRollout makes them again when the judge has changed that.
 	rollout   *rollout
@@ -46,10 +45,9 @@ type pass struct {
 // newPass reads the input, and classifies its tasks.
 func newPass(in Input) *pass {
 	p := &pass{
-		in:     in,
-		spec:   newServiceSpec(in.Service, in.LegacyDefaults),
-		clock:  clock{now: in.Now, leaderSince: in.LeaderSince, distrusted: in.ClockDistrusted, confirmed: in.Confirmed},
-		format: format(in.Format),
+		in:    in,
+		spec:  newServiceSpec(in.Service),
+		clock: clock{now: in.Now, leaderSince: in.LeaderSince, distrusted: in.ClockDistrusted, confirmed: in.Confirmed},
 	}
 	if in.Service != nil {
 		p.service = *in.Service
@@ -57,7 +55,7 @@ func newPass(in Input) *pass {
 	p.readRollout()
 	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
 	p.readSlots()
-	p.leftData = newLeftData(in.Service, p.homes, p.format)
+	p.leftData = newLeftData(in.Service, p.homes)
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
@@ -74,13 +72,13 @@ func (p *pass) readRollout() {
 	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster, p.onlyOldSpecFits)
 	p.homes = newHomes(p.in, p.spec, p.rollout, p.clock)
 	p.outages = newOutages(p.spec, p.rollout, p.homes, p.clock, p.in.Tasks, cluster)
-	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, format: p.format, cluster: cluster}
+	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, cluster: cluster}
 }
 
 // readSlots completes the facts that depend on both the rollout and the classified slots.
 func (p *pass) readSlots() {
 	p.templates.isStable = sync.OnceValue(p.isStable)
-	p.guard = &guard{spec: p.spec, rollout: p.rollout, slots: p.slots, format: p.format, successorFits: p.successorFits}
+	p.guard = &guard{spec: p.spec, rollout: p.rollout, slots: p.slots, successorFits: p.successorFits}
 }
 
 // successorFits asks the balancer, and asks again later if the answer is no.

@@ -58,7 +58,7 @@ func (p *pass) runService() *transition {
 		p.service.RolledOut = nil // only an unfinished rollout needs the earlier spec
 	}
 	// This must be seen before stage 5 restarts the task.
-	if p.format.storesFailedCanary() && p.rollout.hasFailedCanary(slots) {
+	if p.rollout.hasFailedCanary(slots) {
 		p.service.FailedCanary = servicespec.TaskDigest(&p.service.Spec.Task)
 	}
 

@@ -100,37 +100,24 @@ func TestEndedStaysEnded(t *testing.T) {
 	f.want("t3 running, t4 running")
 }
 
-// A new leader has no SlotState in format 1, and an older one would run a slot again whose task is shut down.
+// Tasks that another orchestrator has written have no SlotState, and may still be wanted after their last attempt.
 func TestAttemptsAreAdopted(t *testing.T) {
 	f := newFixture(t, restarts(time.Minute, 2, 0))
-	f.Format = 1
-	elect := func() {
+	f.HistoryLimit = 5
+	adopt := func() {
 		for _, t := range f.Tasks {
 			t.SlotState = nil
 		}
 		f.settle()
 	}
 	f.report("t1@a failed")
-	elect()
+	adopt()
 	f.want("t1 shutdown, t2 ready restart_delay")
 	f.pass(time.Minute)
 	f.report("t2@a failed")
 	f.pass(2 * time.Minute)
-	elect()
-	f.report("t3@a failed")
-	f.want("t1 shutdown, t2 shutdown, t3 running final")
-	f.Format = 2
-	elect()
-	f.want("t3 shutdown final")
-}
-
-// The history may show fewer attempts than the leader has counted in format 1.
-func TestRaisingTheFormatStoresWhatIsRemembered(t *testing.T) {
-	f := newFixture(t, restarts(0, 3, 0))
-	f.report("t1@a running")
-	ended := f.task("t1")
-	ended.Status.State, ended.SlotState = api.TaskState_FAILED, nil
-	f.Remembered = map[string]*api.SlotState{"t1": {Attempts: 3, Final: true}}
-	f.settle()
-	f.want("t1 shutdown final")
+	adopt()
+	f.task("t3").NodeID, f.task("t3").Status.State = "a", api.TaskState_FAILED
+	adopt()
+	f.want("t1 shutdown, t2 shutdown, t3 shutdown final")
 }

@@ -15,7 +15,6 @@ type guard struct {
 	spec    *serviceSpec
 	rollout *rollout
 	slots   *slotTable
-	format  format
 
 	successorFits func(old *draft) bool // see Balancer.SuccessorFits
 
@@ -57,7 +56,7 @@ func (g *guard) mayStop(s *slot, old, successor *draft) bool {
 
 	g.down[s] = true
 	if successor != nil {
-		g.rollout.interrupt(successor, g.format)
+		g.rollout.interrupt(successor)
 	}
 	return true
 }
@@ -127,11 +126,9 @@ func countServing(slots []*slot) (n int) {
 }
 
 // interrupt records in a successor that the rollout has stopped the task that served in its slot.
-func (r *rollout) interrupt(successor *draft, f format) {
-	successor.SlotState.Interrupted = f.storesInterruptions()
-	if f.storesServedBefore() {
-		successor.SlotState.ServedBefore = r.status.GetProgress().GetIdleSlots()
-	}
+func (r *rollout) interrupt(successor *draft) {
+	successor.SlotState.Interrupted = true
+	successor.SlotState.ServedBefore = r.status.GetProgress().GetIdleSlots()
 }
 
 // isInterrupted reports whether an update has stopped what served in a task's slot, and nothing has stayed up there since.

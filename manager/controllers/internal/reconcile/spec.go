@@ -10,21 +10,13 @@ import (
 )
 
 // serviceSpec is the spec of a service with its defaults filled in. It is empty if the service was removed.
-type serviceSpec struct {
-	api.ServiceSpec
-	legacyDefaults bool // see Input.LegacyDefaults
-}
+type serviceSpec struct{ api.ServiceSpec }
 
-func newServiceSpec(s *api.Service, legacyDefaults bool) *serviceSpec {
-	spec := &serviceSpec{legacyDefaults: legacyDefaults}
+func newServiceSpec(s *api.Service) *serviceSpec {
 	if s == nil {
-		return spec
+		return &serviceSpec{}
 	}
-	spec.ServiceSpec = servicespec.WithDefaults(s).Spec
-	if legacyDefaults {
-		spec.ServiceSpec = servicespec.WithLegacyDefaults(spec.ServiceSpec)
-	}
-	return spec
+	return &serviceSpec{servicespec.WithDefaults(s).Spec}
 }
 
 func (s *serviceSpec) isJob() bool { return servicespec.IsJob(&s.ServiceSpec) }

@@ -12,8 +12,7 @@ import (
 
 func (p *pass) classifier() classifier {
 	return classifier{
-		service: p.in.Service, spec: p.spec, homes: p.homes, remembered: p.in.Remembered,
-		clock: p.clock, format: p.format, cluster: p.in.Cluster,
+		service: p.in.Service, spec: p.spec, homes: p.homes, clock: p.clock, cluster: p.in.Cluster,
 	}
 }
 
@@ -47,11 +46,11 @@ func (p *pass) job() job {
 
 func (p *pass) overtaking() overtaking {
 	s := p.in.Service
-	return overtaking{service: s, rollout: p.rollout, monitor: progress.Monitor(s), cluster: p.in.Cluster, clock: p.clock, format: p.format}
+	return overtaking{service: s, rollout: p.rollout, monitor: progress.Monitor(s), cluster: p.in.Cluster, clock: p.clock}
 }
 
 func (p *pass) beginning() beginning {
-	return beginning{rollout: p.rollout, rolledOut: p.service.RolledOut, verdict: p.service.Verdict, clock: p.clock, format: p.format}
+	return beginning{rollout: p.rollout, rolledOut: p.service.RolledOut, verdict: p.service.Verdict, clock: p.clock}
 }
 
 func (p *pass) decider() decider {
@@ -72,7 +71,7 @@ func (p *pass) surveyor() surveyor {
 }
 
 func (p *pass) judge() judge {
-	return judge{service: &p.service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, format: p.format, nodes: p.in.Cluster}
+	return judge{service: &p.service, tasks: p.in.Tasks, rollout: p.rollout, clock: p.clock, nodes: p.in.Cluster}
 }
 
 func (p *pass) turns() turns {
@@ -80,7 +79,7 @@ func (p *pass) turns() turns {
 		return p.in.Balancer.FitsInstead(p.in.Service, t.Task, other.Task, p.clock.now)
 	}
 	return turns{
-		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead, format: p.format,
+		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead,
 		templates: p.templates, guard: p.guard, nodes: p.in.Cluster,
 	}
 }
@@ -96,7 +95,7 @@ func (p *pass) collector() collector {
 	removed := p.in.Service == nil
 	return collector{
 		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes, leftData: p.leftData,
-		history: history{spec: p.spec, rollout: p.rollout, limit: p.in.HistoryLimit, serviceRemoved: removed, clock: p.clock, format: p.format},
+		history: history{spec: p.spec, rollout: p.rollout, limit: p.in.HistoryLimit, serviceRemoved: removed, clock: p.clock},
 		timers: timers{
 			spec: p.spec, rollout: p.rollout, homes: p.homes, outages: p.outages, serviceRemoved: removed, catchesUp: p.catchesUp, clock: p.clock,
 		},
@@ -106,7 +105,7 @@ func (p *pass) collector() collector {
 func (p *pass) editor() *editor {
 	return &editor{
 		service: p.in.Service, spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, keepers: p.keepers,
-		gate: p.startGate(), clock: p.clock, format: p.format, nodes: p.in.Cluster,
+		gate: p.startGate(), clock: p.clock, nodes: p.in.Cluster,
 		isAwaitedAsComplete: func() bool { return p.in.Cluster.IsAwaitedAsComplete(p.in.Service) },
 		runsEarlierSpec:     p.runsEarlierSpec,
 	}
@@ -116,6 +115,6 @@ func (p *pass) startGate() startGate {
 	return startGate{
 		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
 		guard: p.guard, wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
-		clock: p.clock, format: p.format,
+		clock: p.clock,
 	}
 }

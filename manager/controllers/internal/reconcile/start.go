@@ -28,8 +28,7 @@ type startGate struct {
 	hasStarted  func() bool     // whether a task has run with the present spec
 	otherMode   func() []*draft // the tasks that may run with another endpoint mode
 
-	clock  clock
-	format format
+	clock clock
 }
 
 // tryStart lets the held task of a slot start, or records what it waits for.
@@ -55,7 +54,7 @@ func (g startGate) tryStart(s *slot) {
 
 	t.SlotState.NextStart, t.SlotState.Replaces = g.clock.timestamp(), ""
 	t.DesiredState = api.TaskState_RUNNING
-	if g.spec.isJob() && g.format.storesSlotState() { // as in SwarmKit; format 1 has used RUNNING
+	if g.spec.isJob() { // as in SwarmKit
 		t.DesiredState = api.TaskState_COMPLETE
 	}
 }

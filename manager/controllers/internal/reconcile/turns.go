@@ -35,7 +35,6 @@ type turns struct {
 	fitsInstead func(t, other *draft) bool // see Balancer.FitsInstead
 	templates   *templates
 	guard       *guard
-	format      format
 	nodes       nodes
 }
 
@@ -75,9 +74,9 @@ func (ts turns) next(found *survey) (next []turn) {
 	return next
 }
 
-// mayStopAtOnce reports whether an old task may stop before it has a successor. The earlier formats have no other way to replace it.
+// mayStopAtOnce reports whether an old task may stop before it has a successor.
 func (ts turns) mayStopAtOnce(s *slot, old *draft) bool {
-	return !old.runs() || !ts.format.storesReplaces() || ts.guard.mayStop(s, old, nil)
+	return !old.runs() || ts.guard.mayStop(s, old, nil)
 }
 
 // guarded returns a turn that the guard allows. If its old task may not stop yet, the successor is created beside it, and shows what
@@ -103,7 +102,7 @@ func (ts turns) turnOf(s *slot) turn {
 
 // stopFirstOrder returns the order for a running task that must have ended before its successor starts.
 func (ts turns) stopFirstOrder(t *draft) order {
-	if awaitsPreparation(ts.spec, ts.rollout, t) && ts.format.storesReplaces() {
+	if awaitsPreparation(ts.spec, ts.rollout, t) {
 		return preparesFirst
 	}
 	return stopsAtOnce
@@ -165,12 +164,9 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 		if !needsTheNode || !ts.fitsInstead(successor, incumbent) {
 			continue
 		}
-		again := turn{slot: s, order: ts.stopFirstOrder(incumbent), repeats: true}
-		switch {
-		case needsHostPort:
+		again := turn{slot: s, order: ts.stopFirstOrder(incumbent), repeats: true, stoppedFirst: api.UpdateProgress_HOME}
+		if needsHostPort {
 			again.stoppedFirst = api.UpdateProgress_HOST_PORT
-		case ts.format.storesFormat3():
-			again.stoppedFirst = api.UpdateProgress_HOME
 		}
 		repeated = append(repeated, ts.guarded(again, incumbent))
 	}

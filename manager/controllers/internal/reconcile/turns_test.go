@@ -57,7 +57,6 @@ func TestTurns(t *testing.T) {
 		{"rejected, and drained", scene{"1@a running old, 1@b rejected stopped", nil, with{inUpdate, aIsDrained, neverRan}}, ""},
 		{"a rollback", scene{two, nil, with{inRollback}}, "t1"},
 		{"the last spec that worked", scene{two, nil, with{inUpdate, asksForRolledOut}}, "t1"},
-		{"format 4", scene{two, nil, with{inUpdate, func(f *fixture) { f.Format = 4 }}}, "t1"},
 		{"another network", scene{two, nil, with{inUpdate, joinsNetwork}}, "t1"},
 		{"a cluster volume", scene{two, specs{mounts(api.Mount_CLUSTER, "")}, with{inUpdate}}, "t1"},
 		{"a plugin's volume", scene{two, specs{mounts(api.Mount_VOLUME, "nas")}, with{inUpdate}}, "t1"},

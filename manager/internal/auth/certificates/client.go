@@ -65,9 +65,6 @@ func withoutExpired(tx *store.Tx, c *api.Cluster) *api.Cluster {
 // RevokeClientCertificates revokes the certificate with a serial, or all with a name, and those that were issued with them. It returns
 // their records. unlisted accepts a name that no record has.
 func RevokeClientCertificates(tx *store.Tx, c *api.Cluster, which string, unlisted bool) ([]*api.ClientCertificate, error) {
-	if err := tx.Needs(store.FormatSlots, "revocations"); err != nil {
-		return nil, err
-	}
 	c = withoutExpired(tx, c)
 	named := func(r *api.ClientCertificate) bool {
 		return r.Name == which || r.IssuedBy == which && r.IssuerSerial != ""
@@ -83,7 +80,7 @@ func RevokeClientCertificates(tx *store.Tx, c *api.Cluster, which string, unlist
 			&api.ClientCertificate{Name: which, Expiry: store.Timestamp(tx.Now().Add(MaxClientCertificate))})
 	default:
 		return nil, errcode.NotFound.New().On("certificate", which).
-			WithHint("see: ctl cluster client-cert ls. For a name whose certificate was made by an earlier release, add --unlisted")
+			WithHint("see: ctl cluster client-cert ls. For a certificate that the list lacks, add --unlisted")
 	}
 	var revoked []*api.ClientCertificate
 	serials := map[string]bool{}

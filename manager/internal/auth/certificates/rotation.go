@@ -70,19 +70,19 @@ func missedRoot(c *api.Cluster, n *api.Node) bool {
 }
 
 // ForceRotation lets the rotation that is under way end without the engines that it waits for.
-func ForceRotation(tx *store.Tx, c *api.Cluster) error {
+func ForceRotation(c *api.Cluster) error {
 	if c.RootCA.RootRotation == nil {
 		return errkind.New(errkind.Refused, "no root CA rotation is in progress").WithHint("to start a rotation: ctl cluster ca --rotate")
 	}
 	forced := *c.RootCA.RootRotation
 	forced.Forced = true
 	c.RootCA.RootRotation = &forced
-	return tx.Needs(store.FormatSlots, "forced rotations")
+	return nil
 }
 
 // Lineage returns the last roots, each signed by the one before it, the newest first.
 func Lineage(c *api.Cluster) []byte {
-	if len(c.RootCA.Lineage) == 0 { // earlier releases kept all of it there
+	if len(c.RootCA.Lineage) == 0 { // migrated data has all of it there
 		return c.RootCA.CrossSignedCACerts
 	}
 	return c.RootCA.Lineage

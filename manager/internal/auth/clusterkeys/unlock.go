@@ -81,7 +81,7 @@ func SetAutoLock(tx *store.Tx, c *api.Cluster, wasLocked, asked bool) error {
 
 // RenewUnlockKey gives a cluster a new unlock key.
 func RenewUnlockKey(tx *store.Tx, c *api.Cluster, wasLocked bool) {
-	if c.UnshownUnlockKey == nil && store.FormatOf(tx) >= store.FormatSlots { // earlier managers do not report that they have shown a key
+	if c.UnshownUnlockKey == nil {
 		c.UnshownUnlockKey = &api.UnshownUnlockKey{}
 		if wasLocked {
 			c.UnshownUnlockKey.Former, _ = UnlockKeys(c)

@@ -97,9 +97,6 @@ func (w *Wordings) Task(t *api.Task) *api.Task {
 func reword(s *api.TaskStatus) texts {
 	const scheduling = "pending task scheduling"
 	reason := s.Reason
-	if reason == nil {
-		reason = parseReason(s)
-	}
 	// A code counts only in its own state, since a client may have changed the state and left the code.
 	switch code, pending := reason.GetCode(), s.State == api.TaskState_PENDING; {
 	case s.State == api.TaskState_NEW && s.Message == "":

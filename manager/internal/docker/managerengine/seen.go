@@ -18,7 +18,7 @@ func (e *Engine) HasSeenMore(tx store.ReadTx) bool {
 	if e.Newest > tx.Revision() {
 		return true
 	}
-	// A removal leaves no version behind, and earlier releases did not renew the mark after one.
+	// A removal leaves no version behind, and the mark in an old feed was not renewed after one.
 	return slices.ContainsFunc(difference(e.objects, tx), func(a api.StoreAction) bool {
 		return a.Action == api.StoreActionKind_STORE_ACTION_CREATE && a.Value().GetMeta().Version.Index < e.Newest
 	})

@@ -147,10 +147,7 @@ func (s *Server) checkAllowed() error {
 			WithHint("use the node's own engine instead: ssh NODE docker exec -it CONTAINER COMMAND")
 	case clusterstate.IsHandedBack(c):
 		return clusterstate.ErrHandedBack()
-	case c.GetFormat() < store.FormatExec:
-		return errkind.New(errkind.Refused, "exec, cp, top and stats need cluster format %d, but the cluster uses format %d",
-			store.FormatExec, c.GetFormat()).WithHint("upgrade all managers, then run ctl cluster update --hold-format=false")
-	case c.Spec.DisableExec:
+	case c.GetSpec().DisableExec:
 		return errkind.New(errkind.NotAllowed, "exec, cp, top and stats are turned off in this cluster").
 			WithHint("to turn them on: ctl cluster update --exec")
 	}

@@ -76,7 +76,7 @@ func (w *world) serve(t *testing.T) *Server {
 
 func newWorld() *world {
 	return &world{
-		cluster: api.Cluster{ID: "c", Format: store.FormatExec},
+		cluster: api.Cluster{ID: "c", Format: store.Format},
 		node:    api.Node{ID: "n", Status: api.NodeStatus{State: api.NodeStatus_READY}},
 		task: api.Task{
 			ID: taskID, NodeID: "n", Slot: 1, ServiceAnnotations: api.Annotations{Name: "web"},
@@ -102,7 +102,6 @@ func TestRefusals(t *testing.T) {
 		"its state is failed":          func(w *world) { w.task.Status.State = api.TaskState_FAILED },
 		"invalid container ID":         func(w *world) { w.task.Status.GetContainer().ContainerID = "db" },
 		"turned off":                   func(w *world) { w.cluster.Spec.DisableExec = true },
-		"need cluster format 3":        func(w *world) { w.cluster.Format = 2 },
 		"a follower cannot":            func(w *world) { w.follows = true },
 		"node n: is down":              func(w *world) { w.node.Status.State = api.NodeStatus_DOWN },
 		"not connected to any manager": byContainer("web.1." + taskID),

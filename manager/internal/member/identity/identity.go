@@ -146,7 +146,7 @@ func (i *Identity) returnToCluster(ctx context.Context, addr string) error {
 		return err
 	}
 	root, err := certificates.RemoteAt(addr).LaterRoot(ctx, b.Roots)
-	if err != nil { // a manager of an earlier release has the proof in its certificate
+	if err != nil { // the proof may be only in the manager's certificate
 		root, err = certificates.RemoteAt(addr).Root(ctx, i.self.Keys.Anonymous())
 	}
 	if err != nil || bytes.Equal(root, b.Roots) {

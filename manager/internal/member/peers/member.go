@@ -25,6 +25,7 @@ import (
 	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/internal/member/clocks"
 	"holdfast/manager/internal/member/rawio"
+	"holdfast/manager/internal/upgrade"
 	"holdfast/manager/metrics"
 	"holdfast/manager/proxy"
 	"holdfast/manager/state"
@@ -114,7 +115,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 		m.Store, err = store.New(store.Options{
 			ClusterID: ident.ClusterID, Proposer: n, Clock: m.Clock, NewID: id.NewSequence(m.Clock).New, NewTxnID: id.NewTransaction,
 			Distrusts: m.Clocks.Distrusts, MaxPending: maxPending, Committed: counts.Committed, Full: counts.Counter(metrics.PendingWrites),
-			Admit: AdmitUnlessHandedBack, AdmitRequest: m.admitWrite, Confirmed: m.confirmedUntil,
+			Admit: AdmitUnlessHandedBack, AdmitRequest: m.admitRequest, Confirmed: m.confirmedUntil,
 		})
 		return m.Store, m.Transport, err
 	}
@@ -130,6 +131,16 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 	m.Transport.Attach(m.Node)
 	m.Proxy = m.newProxy()
 	return m, nil
+}
+
+// admitRequest is the value for store.Options.AdmitRequest.
+func (m *Member) admitRequest(r state.Request, changes []state.Change) error {
+	if m.Store.ClusterFormat() < store.Format { // this spares each write of an upgraded cluster a lookup
+		if err := upgrade.Admit(store.ClusterOf(m.Store.Root()), r, changes); err != nil {
+			return err
+		}
+	}
+	return m.admitWrite(r, changes)
 }
 
 // Close releases the connections and the store.

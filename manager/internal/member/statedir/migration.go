@@ -25,7 +25,7 @@ func CheckMigrated(path string) error {
 	if format1.Holds(path) {
 		return errkind.New(errkind.Refused, "%s holds the state of an earlier release, in log format 1", path).
 			WithHint("keep this directory, and convert it to a new one with: managerd migrate %s NEW; see %s",
-				display.ShellFile(path), manual.Page("reference/earlier-releases.md"))
+				display.ShellFile(path), manual.Section("Older data", "operate/upgrade.md"))
 	}
 	if isMigrating(path) {
 		return errkind.New(errkind.Refused, "the migration to %s has not finished", path).

@@ -1,3 +1,3 @@
-// Package olderclient keeps the stored fields that a client does not know, when it sends back a whole spec or object. The client may be
-// of an earlier release, or of SwarmKit. It also says where such a client expects another result of a rollback.
+// Package olderclient keeps the stored fields that a caller may not know, when it sends back a whole spec or object. Such a caller is a
+// client of SwarmKit's, or does not declare a cluster format in its headers.
 package olderclient

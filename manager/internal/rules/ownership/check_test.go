@@ -42,7 +42,7 @@ func numbered(n int) (names []string) {
 
 func TestRefusals(t *testing.T) {
 	c := newCluster(t, loadFiles(t)).withTrees()
-	admin, older, scoped := client{}, client{format: 6}, client{writes: "b"}
+	admin, older, scoped := client{}, client{isOlder: true}, client{writes: "b"}
 	top, child, free, going, below := c.get("a/top"), c.get("b/child"), c.get("b/free"), c.get("a/going"), c.get("b/below")
 	marked := func(r *api.Resource) { r.DeletedAt = &types.Timestamp{Seconds: 1} }
 	unmarked := func(r *api.Resource) { r.DeletedAt = nil }
@@ -102,19 +102,6 @@ func TestRefusals(t *testing.T) {
 		_, err := c.txn(row.who, row.operation)
 		if !errkind.Is(err, row.kind) || !strings.Contains(err.Error()+errkind.Hint(err), row.text) || c.Store.Root().Revision() != before {
 			t.Errorf("%s: got %v, want %v with %q", row.name, err, row.kind, row.text)
-		}
-	}
-}
-
-func TestOwnersAndFinalizersNeedFormat7(t *testing.T) {
-	c := newCluster(t, loadFiles(t))
-	c.changeCluster(func(c *api.Cluster) { c.Format = 6 })
-	c.must(add("a/top"))
-
-	for _, e := range []edit{ownedBy("a/top"), finalizers("f")} {
-		_, err := c.txn(client{}, add("b/x", e))
-		if !errkind.Is(err, errkind.Refused) || !strings.Contains(err.Error(), "cluster format 7") {
-			t.Errorf("got %v", err)
 		}
 	}
 }

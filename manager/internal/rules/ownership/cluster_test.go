@@ -100,14 +100,14 @@ func (c *cluster) sweep() {
 
 // client describes who sends a request. The zero value is an admin with the present release.
 type client struct {
-	format    uint32
+	isOlder   bool   // it declares no format
 	writes    string // if it is not empty, the client has a scope, and may write only this kind
 	requestID string
 }
 
 func (c *cluster) contextOf(who client) context.Context {
 	ctx := c.t.Context()
-	request := state.Request{Caller: "admin", KnownFormat: who.format, ID: who.requestID}
+	request := state.Request{Caller: "admin", IsUndeclared: who.isOlder, ID: who.requestID}
 	if who.writes != "" {
 		text, err := scope.Encode(&api.ClientScope{Kinds: []api.KindRight{{Kind: who.writes, Write: true}}})
 		c.check(err)

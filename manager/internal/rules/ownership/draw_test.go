@@ -23,7 +23,7 @@ func (m *model) drawKey() string {
 func (m *model) drawClient() client {
 	switch {
 	case m.chance(15):
-		return client{format: 6}
+		return client{isOlder: true}
 	case m.chance(15):
 		return client{writes: "b"}
 	}
@@ -77,9 +77,7 @@ func (m *model) drawEdits(who client, r *api.Resource) []edit {
 	}
 
 	switch {
-	case m.isPlain:
-		return edits
-	case who.isOlder() && (r.ID != "" || m.chance(80)):
+	case who.isOlder && (r.ID != "" || m.chance(80)):
 		return append(edits, func(r *api.Resource) { r.Owner, r.Finalizers, r.DeletedAt = "", nil, nil })
 	}
 	return append(edits, m.drawOwnership(r)...)

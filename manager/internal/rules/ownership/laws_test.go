@@ -23,7 +23,6 @@ import (
 //  8. A client's transaction changes only what it names, within its scope. A refusal changes nothing. A replay returns the first outcome.
 //  9. An older client never changes the three fields. After its successful removal, the resource is gone.
 //  10. The change log, which watches read, reproduces the lists. No child is removed after its owner.
-//  11. A history without owners and finalizers has the same results as in the cluster format before them.
 
 // after returns the world after a revision of the change log.
 func (w world) after(revision store.Revision) world {

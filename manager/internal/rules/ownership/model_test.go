@@ -11,8 +11,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -41,31 +39,12 @@ func eachSeed(t *testing.T, seeds uint64, test func(t *testing.T, seed uint64)) 
 // TestLaws checks the laws in laws_test.go on random histories.
 func TestLaws(t *testing.T) {
 	files := loadFiles(t)
-	eachSeed(t, 40, func(t *testing.T, seed uint64) { play(t, files, scenario{seed: seed, format: store.Format}) })
-}
-
-// TestPlainHistoriesAreAsBefore checks law 11. The model also predicts each result, which is 0.7.0's for such a history.
-func TestPlainHistoriesAreAsBefore(t *testing.T) {
-	files := loadFiles(t)
-	eachSeed(t, 5, func(t *testing.T, seed uint64) {
-		before := play(t, files, scenario{seed: seed, format: kinds.OwnersFormat - 1, isPlain: true})
-		now := play(t, files, scenario{seed: seed, format: store.Format, isPlain: true})
-		if diff := cmp.Diff(before, now); diff != "" {
-			t.Errorf("law 11: the histories differ:\n%s", diff)
-		}
-	})
-}
-
-type scenario struct {
-	seed    uint64
-	format  uint32
-	isPlain bool // no client uses owners or finalizers
+	eachSeed(t, 40, func(t *testing.T, seed uint64) { play(t, files, seed) })
 }
 
 // model plays one history on a cluster, and follows its change log.
 type model struct {
 	*cluster
-	scenario
 	random           *rand.Rand
 	removals, leases int // how many operations in a hundred remove a resource, or set a time to live
 
@@ -88,13 +67,12 @@ type request struct {
 	err        error
 }
 
-// play runs a scenario, and returns what has happened.
-func play(t *testing.T, files *descriptors.Files, s scenario) (events []string) {
+// play runs the history that a seed draws.
+func play(t *testing.T, files *descriptors.Files, seed uint64) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &model{cluster: newCluster(t, files), scenario: s, random: rand.New(rand.NewPCG(s.seed, 0))}
+		m := &model{cluster: newCluster(t, files), random: rand.New(rand.NewPCG(seed, 0))}
 		m.removals, m.leases = 2+m.random.IntN(30), m.random.IntN(15)
 		m.world = world{map[string]*api.Resource{}, map[string]*api.Resource{}}
-		m.changeCluster(func(c *api.Cluster) { c.Format, c.Spec.Annotations.Name = s.format, "model" }) // one revision for each format
 		m.startMember(storetest.Save(t, m.Store.Image()))
 
 		for range stepsPerSeed {
@@ -102,9 +80,7 @@ func play(t *testing.T, files *descriptors.Files, s scenario) (events []string) 
 			m.follow()
 		}
 		m.releaseEverything()
-		events = m.events
 	})
-	return events
 }
 
 func (m *model) note(format string, args ...any) {
@@ -307,8 +283,6 @@ type faultyStore struct {
 func (s faultyStore) Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error) {
 	m, unknown := s.m, errkind.New(errkind.UnknownOutcome, "the test has lost the outcome")
 	switch {
-	case m.isPlain:
-		m.t.Fatal("law 11: the leader runs a transaction for a history without marks")
 	case m.chance(5):
 		return store.Result{}, unknown
 	case m.chance(25):

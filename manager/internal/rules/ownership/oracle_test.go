@@ -1,6 +1,7 @@
 package ownership_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -121,8 +122,6 @@ func (w world) predict(who client, operations []*holdfast.Operation) (_ world, i
 	return next, true
 }
 
-func (who client) isOlder() bool { return who.format != 0 }
-
 // mayWrite reports whether the client's scope covers a KIND/NAME, or the name is empty.
 func (who client) mayWrite(key string) bool {
 	return who.writes == "" || key == "" || strings.HasPrefix(key, who.writes+"/")
@@ -130,7 +129,7 @@ func (who client) mayWrite(key string) bool {
 
 func (w world) create(who client, r *api.Resource) bool {
 	setsNewFields := r.Owner != "" || len(r.Finalizers) > 0
-	if who.isOlder() && setsNewFields {
+	if who.isOlder && setsNewFields {
 		return false
 	}
 	return w.items[kinds.OwnerKey(r)] == nil && w.put(who, nil, r)
@@ -139,9 +138,10 @@ func (w world) create(who client, r *api.Resource) bool {
 // update expects that an older client has dropped the fields that it does not know.
 func (w world) update(who client, r *api.Resource) bool {
 	old := w.byID(r.ID)
-	if who.isOlder() {
+	if who.isOlder {
 		r = r.Copy()
 		r.Owner, r.Finalizers, r.DeletedAt = old.Owner, old.Finalizers, old.DeletedAt
+		r.TTL, r.SessionID = cmp.Or(r.TTL, old.TTL), cmp.Or(r.SessionID, old.SessionID)
 	}
 	return w.put(who, old, r)
 }
@@ -168,7 +168,7 @@ func (w world) remove(who client, r *api.Resource, purges bool) bool {
 		return false
 	case !staysMarked:
 		delete(w.items, key)
-	case purges, who.isOlder():
+	case purges, who.isOlder:
 		return false
 	case !kinds.IsDeleting(r):
 		r = r.Copy()

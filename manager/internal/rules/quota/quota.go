@@ -142,7 +142,7 @@ func Admit(tx store.ReadTx, old *api.Service, spec *api.ServiceSpec) error {
 }
 
 // Slots returns the number of slots up to which the reconciler may grow a service. That is all of them, unless the cluster is over its
-// limit: earlier releases had none, it may have been lowered, and global services grow with the nodes. Then small services still get all
+// limit: migrated data had none, it may have been lowered, and global services grow with the nodes. Then small services still get all
 // their slots, and the large ones share the rest evenly.
 func Slots(tx store.ReadTx, s *api.Service) uint64 {
 	d, own, limit := demandOf(tx), sizeOf(&s.Spec), limitOf(settings(tx))

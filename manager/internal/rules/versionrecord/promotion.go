@@ -47,18 +47,13 @@ const (
 
 // RecordDrop notes in s that it replaces the tasks of old, which were never promoted.
 func RecordDrop(tx *store.Tx, old, s *api.Service, how Drop) {
-	if !KeepsPromotions(tx) {
+	if store.Verbatim(tx) {
 		return
 	}
 	editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) { r.NeverPromoted, r.Aborted = true, how == Aborted })
 	if how != Rotated {
 		s.CanaryDroppedAt = tx.Revision() + 1
 	}
-}
-
-// KeepsPromotions reports whether the fields of store.FormatPromotions can be stored.
-func KeepsPromotions(tx *store.Tx) bool {
-	return !store.Verbatim(tx) && store.FormatOf(tx) >= store.FormatPromotions
 }
 
 // failsWithItsStack reports whether the tasks of a service have worked in a release that has succeeded, and keep exiting only since a

@@ -79,7 +79,7 @@ func OpenVerdict(tx *store.Tx, old, s *api.Service) {
 	}
 
 	switch {
-	case store.Verbatim(tx), servicespec.IsJob(&s.Spec), !allocator.Enabled(tx), store.FormatOf(tx) < store.FormatVerdicts:
+	case store.Verbatim(tx), servicespec.IsJob(&s.Spec), !allocator.Enabled(tx):
 		s.Verdict = nil
 	case old == nil, !servicespec.SameTasksAndPorts(&old.Spec, &s.Spec), isResumed && !IsStable(tx, old):
 		s.Verdict = &api.Verdict{State: api.Verdict_TRYING, Since: tx.Revision() + 1}

@@ -81,7 +81,7 @@ func RecordOutcome(tx *store.Tx, old, s *api.Service) {
 	if final := FinalRecord(tx, old, tx.Now()); final.Outcome != api.VersionRecord_UNKNOWN {
 		editRecord(s, old.Meta.SpecVersion.Index, func(r *api.VersionRecord) {
 			r.Outcome, r.Reason = final.Outcome, shortReason(final.Reason)
-			r.Served = final.Served && store.FormatOf(tx) >= store.FormatVerdicts
+			r.Served = final.Served
 		})
 	}
 }
@@ -122,7 +122,7 @@ func EarlierVersions(log store.Log, s *api.Service) (all []*holdfast.Version) {
 
 // keepsRecords reports whether records can be stored. The services of a followed swarm have only the fields that the swarm stores.
 func keepsRecords(tx *store.Tx) bool {
-	return !store.Verbatim(tx) && store.FormatOf(tx) >= store.FormatOutcomes
+	return !store.Verbatim(tx)
 }
 
 // editRecord changes or adds the record of a version. s may be a shallow copy.

@@ -54,6 +54,7 @@ func checkAbort(ctx context.Context, g managerengine.Group, force bool) (lost ma
 
 // abort ends the hand-back. It demotes the lost engines, since finding one of them in Docker's swarm would end all writes again.
 func abort(tx *store.Tx, clusterID string, lost managerengine.Group) error {
+	tx.PrecedeUpgrade() // a cluster that is handed back cannot be upgraded
 	for _, e := range lost {
 		n := store.Nodes.Get(tx, e.NodeID).Copy()
 		if n == nil {

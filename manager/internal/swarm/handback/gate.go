@@ -103,7 +103,6 @@ func warnings(tx store.ReadTx) []string {
 			"its deadlines are lost":                                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
 			"its updates no longer have canaries":                     spec.Update.GetCanary() > 0,
 			"its restart delay no longer grows":                       spec.RestartMaxDelay != nil,
-			"its legacy defaults are lost":                            s.LegacyDefaults,
 			"Docker continues its update":                             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
 			"it has secrets as variables, so Docker can neither update it nor start new tasks until you remove those": hasSecretVariables,

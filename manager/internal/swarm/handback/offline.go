@@ -147,8 +147,12 @@ func (p Planned) Begin() error {
 	if err := os.RemoveAll(p.Dir); err != nil {
 		return err
 	}
+
+	// The manager on the copy must write, so it must be free to upgrade the copy. The stopped manager's directory keeps its hold.
+	cluster := clusterOf(p.state).Copy()
+	cluster.Spec.HoldFormat = false
 	incarnation := store.NextIncarnation(time.Now(), p.state.Root().Revision())
-	if err := recovery.Found(p.Dir, p.Addr, "hand-back", p.state, clusterOf(p.state), incarnation); err != nil {
+	if err := recovery.Found(p.Dir, p.Addr, "hand-back", p.state, cluster, incarnation); err != nil {
 		return err
 	}
 	return p.offline.mark(true)

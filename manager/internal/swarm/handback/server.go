@@ -19,7 +19,6 @@ import (
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/docker/managerengine"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
@@ -168,7 +167,7 @@ func (s *Server) write(ctx context.Context, g managerengine.Group, accepted []st
 	ctx = store.WithQueued(state.WithRequest(ctx, state.Request{Caller: asked.Caller, Message: asked.Message}), nil)
 	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
 		now, err := managerengine.GroupOf(tx, s.Keys)
-		if err = errors.Join(err, now.Close(), rules.NeedsManagerEngines(tx)); err != nil {
+		if err = errors.Join(err, now.Close()); err != nil {
 			return err
 		}
 		if !slices.Equal(now.Names(), g.Names()) {

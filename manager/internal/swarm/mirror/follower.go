@@ -16,6 +16,7 @@ import (
 	"holdfast/manager/follow"
 	"holdfast/manager/follow/member"
 	"holdfast/manager/internal/member/peers"
+	"holdfast/manager/internal/upgrade"
 )
 
 // Follower copies the swarm's objects into a manager's store.
@@ -48,6 +49,9 @@ func (f *Follower) Run(ctx context.Context) error {
 	}
 	if f.Store.Followed() > 0 { // the history is of use also while the swarm does not answer
 		ready()
+	}
+	if m.Node.WaitForCluster(ctx, func() bool { return !upgrade.IsAwaited(m.Cluster()) }) != nil { // the store would refuse the imports
+		return nil
 	}
 	if _, err := os.Stat(f.dir); errors.Is(err, fs.ErrNotExist) {
 		m.Logger.Warn("this follower has left the swarm, and serves only the recorded history")

@@ -92,6 +92,7 @@ func convertCluster(swarm *api.Swarm, follower string, now time.Time) *api.Clust
 // pass for a managerd's.
 func convertNode(n *api.Node, members []*api.Node) {
 	n.ManagerStatus, n.Role = nil, n.Spec.DesiredRole
+	n.Status.Since = n.Meta.UpdatedAt    // the swarm does not record when the state has changed
 	n.ConstraintRole = constraint.Worker // as in the swarm, only its role makes a node a manager
 	i := slices.IndexFunc(members, func(m *api.Node) bool { return m.ID == n.ID })
 	if i < 0 && n.Role != api.NodeRole_MANAGER && n.Certificate.Role != api.NodeRole_MANAGER {

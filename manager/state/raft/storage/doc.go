@@ -175,7 +175,7 @@
 // # Zeros
 //
 // The newest segment of an open log may end with zeros, which later batches replace. They are cut off before the next segment gets its
-// name, and by Close. Open cuts them off like a torn end, as earlier releases do, but does not report them.
+// name, and by Close. Open cuts them off like a torn end, but does not report them.
 //
 // # Torn ends
 //

@@ -81,8 +81,8 @@ func (i *incoming) Unmarshal(data []byte) error {
 	return i.header.Unmarshal(header)
 }
 
-// dropForwarded removes the read index requests of other members, which followers of release 0.3.0 and earlier forward after a change of
-// leader. The member that made a request repeats it.
+// dropForwarded removes the read index requests of other members, which a follower that is not upgraded yet may forward after a change
+// of leader. The member that made a request repeats it.
 func (i *incoming) dropForwarded() {
 	i.messages = slices.DeleteFunc(i.messages, func(m *pb.Message) bool {
 		return m.GetType() == pb.MsgReadIndex && m.GetFrom() != i.header.From

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/encoding/codec"
 )
 
-// hintRemoved is the hint by which a removed member recognizes that it was removed, also in earlier releases. People never see it.
+// hintRemoved is the hint by which a removed member recognizes that it was removed. People never see it.
 const hintRemoved = "empty its state folder to let the machine join again"
 
 var errRemoved = errors.New("the sender was removed from the cluster")

@@ -17,7 +17,6 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/testsupport/prereq"
 )
@@ -60,7 +59,7 @@ func play(t *testing.T, name string, story func(*scene)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			config := simcluster.Config{Format: clusterformat.Newest, Engines: []string{"n1", "n2"}, Behavior: behavior}
+			config := simcluster.Config{Engines: []string{"n1", "n2"}, Behavior: behavior}
 			s := &scene{Cluster: simcluster.New(t, config), t: t, result: make(chan simcluster.Result, 1)}
 			s.ctl(0, "stack deploy -c - shop", shop)
 			story(s)

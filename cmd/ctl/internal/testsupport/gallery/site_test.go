@@ -9,7 +9,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
-	"holdfast/internal/encoding/clusterformat"
 )
 
 const compose = `
@@ -67,7 +66,7 @@ func playSite(t *testing.T, f form) *stage {
 
 	e := &engines{}
 	s := site{stage: newStage(t, f), cluster: simcluster.New(t, simcluster.Config{
-		Format: clusterformat.Newest, Engines: []string{"host1", "host2", "host4", "host10"}, Managers: []string{"host1", "host2", "host3"},
+		Engines: []string{"host1", "host2", "host4", "host10"}, Managers: []string{"host1", "host2", "host3"},
 		Lifelike: true, Register: e.register, Stagger: 107 * time.Millisecond, Unhurried: true, Behavior: behave,
 	})}
 	s.dial, s.environ = s.cluster.Manager.Dial, append(s.environ, "CTL_SOCKET=unix:///nonexistent/control.sock")

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
-	"holdfast/internal/encoding/clusterformat"
 )
 
 // phase is a part of a story.
@@ -26,9 +25,6 @@ const (
 // settlingTime is how long a story waits after its commands have ended. Three slow boots in a row fit into it.
 const settlingTime = 70 * time.Second
 
-// formatWithoutVerdicts is the last cluster format in which the managers judged updates in another way.
-const formatWithoutVerdicts = 5
-
 // player plays one story.
 type player struct {
 	*run    // the cluster's lock guards its commands
@@ -42,13 +38,9 @@ type player struct {
 func play(t *testing.T, s story) *run {
 	r := &run{story: s, setting: settings()[s.setting], settled: map[phase]time.Time{}}
 	synctest.Test(t, func(t *testing.T) {
-		format := uint32(clusterformat.Newest)
-		if r.isUpgraded {
-			format = formatWithoutVerdicts
-		}
 		p := &player{run: r, t: t}
 		p.cluster = simcluster.New(t, simcluster.Config{
-			Format: format, Engines: []string{"n1", "n2"}, Stagger: 7 * time.Millisecond, Behavior: p.behavior,
+			Engines: []string{"n1", "n2"}, Stagger: 7 * time.Millisecond, Behavior: p.behavior,
 		})
 		p.setUp()
 
@@ -56,7 +48,7 @@ func play(t *testing.T, s story) *run {
 		waiting.Go(func() { p.in(first).bring(s.first, r.tried()) })
 		time.Sleep(s.delay())
 		if r.isUpgraded {
-			p.cluster.Manager.Upgrade()
+			p.cluster.Manager.DropVerdicts()
 		}
 		p.in(second).take(s.second, 3)
 		waiting.Wait()

@@ -23,7 +23,7 @@ type setting struct {
 	longMonitor   time.Duration
 	maxAttempts   int
 
-	isUpgraded bool // the cluster has formatWithoutVerdicts until just before the second action
+	isUpgraded bool // just before the second action, the services have no verdicts, as after a migration of old data
 	isParallel bool // both slots are updated at once, and one of the nodes pulls slowly
 	hasVolume  bool // and another service has reserved most of the memory of its home
 	hasJob     bool // web waits for a migration

@@ -1,7 +1,7 @@
 // Package simcluster runs the real commands of ctl, the web UI and Docker's API against a real manager's services and controllers. The
 // engines and Raft are simulated. A cluster must be made in a bubble of testing/synctest, which supplies its clock.
 //
-//	c := simcluster.New(t, simcluster.Config{Format: clusterformat.Newest, Engines: []string{"n1"}, Behavior: behavior})
+//	c := simcluster.New(t, simcluster.Config{Engines: []string{"n1"}, Behavior: behavior})
 //	result := c.Ctl(simcluster.Command{Line: "service create --name web web:1", Patience: time.Minute})
 //	c.Locked(func() { fmt.Println(result.Code, c.Containers[0].State) })
 package simcluster
@@ -20,7 +20,6 @@ import (
 
 // Config describes a cluster. Its functions are called while the cluster is locked.
 type Config struct {
-	Format  uint32
 	Engines []string // their hostnames, which are also their IDs
 	// Managers, Lifelike and Register are those of managertest.Options.
 	Managers []string
@@ -57,7 +56,7 @@ type Cluster struct {
 func New(t testing.TB, config Config) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, config: config, Manager: managertest.NewWith(t, managertest.Options{
-		Format: config.Format, Engines: config.Engines, Managers: config.Managers, Lifelike: config.Lifelike, Register: config.Register,
+		Engines: config.Engines, Managers: config.Managers, Lifelike: config.Lifelike, Register: config.Register,
 	})}
 	c.docker = &http.Client{Transport: &http.Transport{DialContext: c.Manager.DialDocker, DisableKeepAlives: true}}
 	for _, name := range config.Engines {

@@ -25,8 +25,9 @@
 //
 // TestLaws has a second judge, which compares the whole specs of all services and knows nothing of how a rollback works. A seed draws a
 // stack, a history of releases and of edits by hand, and one or several failed releases in a row. The edits cover the fields of a spec, and
-// come from a Compose file, from ctl or through Docker's API. A third of the clusters start in the format of release 0.5.0, and are
-// upgraded between two steps. The seed modulo 6, plus 1, is the law that it checks. Every seed also checks the last law.
+// come from a Compose file, from ctl or through Docker's API. Between two steps, a third of the clusters lose the verdicts and the
+// records that migrated data lacks.
+// The seed modulo 6, plus 1, is the law that it checks. Every seed also checks the last law.
 //
 //  1. If a stack was running and fully rolled out, a failed release and its rollback leave it as it was. The exception is a mount that
 //     an earlier one of several failed releases has changed: it may stay if the service has run with it.

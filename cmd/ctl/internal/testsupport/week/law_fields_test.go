@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/kinds"
 )
 
@@ -80,7 +79,7 @@ func fieldsOf(spec *api.ServiceSpec) map[string]any {
 func TestEditsCoverTheSpec(t *testing.T) {
 	edited := map[string]bool{}
 	synctest.Test(t, func(t *testing.T) {
-		s := newStory(t, 0, clusterformat.Newest)
+		s := newStory(t, 0)
 		for _, e := range allEdits() {
 			before, after := s.editInAllForms(e)
 			if before.Equal(after) {

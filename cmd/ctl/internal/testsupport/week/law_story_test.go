@@ -44,9 +44,9 @@ const (
 // quiet is long enough for an update of the small services of a story, and for a change through Docker's API to become a release.
 const quiet = 30 * time.Second
 
-func newStory(t *testing.T, seed uint64, format uint32) *story {
+func newStory(t *testing.T, seed uint64) *story {
 	s := &story{
-		world: newWorldInFormat(t, setting{}, format), random: rand.New(rand.NewPCG(seed, 1)), edits: allEdits(), exercised: map[int]bool{},
+		world: newWorld(t, setting{}), random: rand.New(rand.NewPCG(seed, 1)), edits: allEdits(), exercised: map[int]bool{},
 	}
 	files, err := descriptors.New()
 	s.check(err)
@@ -144,6 +144,7 @@ func (s *story) drawDelay() time.Duration {
 func (s *story) step() {
 	if s.stepsToUpgrade--; s.stepsToUpgrade == 0 {
 		s.say("the cluster is upgraded")
-		s.Manager.Upgrade()
+		s.Manager.DropVerdicts()
+		s.Manager.DropUndoRecords()
 	}
 }

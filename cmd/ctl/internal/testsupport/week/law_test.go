@@ -6,12 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-
-	"holdfast/internal/encoding/clusterformat"
 )
-
-// formatWithoutRecords is the cluster format of release 0.5.0, in which a release does not store what it has changed.
-const formatWithoutRecords = 4
 
 // law is one of those in the package's documentation.
 type law struct {
@@ -128,12 +123,9 @@ func onlyCompletedRunsOpenGates(s *story, _ bool) specs {
 // tellStory plays a law in a new cluster. It returns the story, and the result of the law.
 func tellStory(t *testing.T, seed uint64, l law, twin bool) (s *story, end specs) {
 	synctest.Test(t, func(t *testing.T) {
+		s = newStory(t, seed)
 		if upgrades := seed/uint64(len(laws()))%3 == 1; upgrades {
-			s = newStory(t, seed, formatWithoutRecords)
 			s.stepsToUpgrade = 1 + s.random.IntN(5)
-			s.say("the cluster has the format %d", formatWithoutRecords)
-		} else {
-			s = newStory(t, seed, clusterformat.Newest)
 		}
 		end = l.play(s, twin)
 		s.checkGates()

@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"holdfast/internal/encoding/clusterformat"
 )
 
 // wantSameAsDryRun runs a rollback as a dry run and for real. The dry run must change nothing, contain some words, and have the exit code
@@ -79,11 +77,14 @@ func TestDryRunOfAJobsRollbackNamesWhatWaits(t *testing.T) {
 }
 
 func TestDryRunRightAfterAChangeThroughDocker(t *testing.T) {
-	for _, format := range []uint32{formatWithoutRecords, clusterformat.Newest} {
+	for _, isMigrated := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorldInFormat(t, setting{}, format)
+			w := newWorld(t, setting{})
 			w.wantOutput("stack deploy -c - shop", shop("", "web:1-good"), "release 1")
 			w.wantOutput("stack deploy -c - shop", shop("", "web:2-good"), "release 2")
+			if isMigrated {
+				w.Manager.DropUndoRecords()
+			}
 			w.updateWithDocker("shop_db", "", func(spec map[string]any) {
 				if err := merge(spec, `{"TaskTemplate": {"ContainerSpec": {"Image": "db:2-good"}}}`); err != nil {
 					t.Fatal(err)

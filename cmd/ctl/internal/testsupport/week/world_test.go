@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
-	"holdfast/internal/encoding/clusterformat"
 )
 
 // world is a cluster with three engines, and what the model knows about it.
@@ -25,12 +24,10 @@ type world struct {
 	model
 }
 
-func newWorld(t *testing.T, s setting) *world { return newWorldInFormat(t, s, clusterformat.Newest) }
-
-func newWorldInFormat(t *testing.T, s setting, format uint32) *world {
+func newWorld(t *testing.T, s setting) *world {
 	w := &world{t: t, began: time.Now(), lostAt: map[string]time.Time{}, drained: map[string]bool{}, model: newModel(s)}
 	w.Cluster = simcluster.New(t, simcluster.Config{
-		Format: format, Engines: []string{"n1", "n2", "n3"}, Behavior: w.behavior, Started: w.started, Ended: w.ended,
+		Engines: []string{"n1", "n2", "n3"}, Behavior: w.behavior, Started: w.started, Ended: w.ended,
 	})
 	return w
 }

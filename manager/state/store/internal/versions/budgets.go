@@ -44,8 +44,8 @@ func (s *Set) largestBudget() (largest budget) {
 	return largest
 }
 
-// trimTogether drops the oldest versions of any kind until all together are within the limit. Managers that do not know FormatResources
-// do that, and all members must keep the same versions.
+// trimTogether drops the oldest versions of any kind until all together are within the limit. The entries of old logs ask for
+// that, and all members must keep the same versions.
 func (e *Editor) trimTogether(limit int) {
 	for e.bytes > limit {
 		var oldest *holdfast.StoredVersion

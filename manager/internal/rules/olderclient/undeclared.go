@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/model/kinds"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicelabel"
@@ -14,7 +14,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// A client sends back a whole spec or object, without the fields that it does not know. The functions in this file put those back.
+// A caller that declares no format may send back a whole spec or object without some of its fields. The functions in this file put those
+// back. If the caller has set one field of a group, it knows the whole group.
 
 // KeepUnknownSettings gives a spec the stored settings that the caller cannot express. spec must be a shallow copy of the caller's.
 func KeepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
@@ -22,39 +23,36 @@ func KeepUnknownSettings(tx *store.Tx, stored, spec *api.ServiceSpec) {
 		keepOwnServiceFields(stored, spec)
 		return
 	}
-	if tx.CallerKnows(store.FormatCanaries) || hasSettingsOfFormat3(spec) {
+	if !tx.CallerIsUndeclared() || hasRolloutSettings(spec) {
 		return
 	}
+
 	// Every client can express a label, so a setting that came from one follows that label.
-	CopySettingsOfFormat3(stored, spec, func(label string) bool { return stored.Annotations.Labels[label] == "" })
+	labels := stored.Annotations.Labels
+	if n := stored.Update.GetCanary(); n > 0 && labels[servicelabel.Canary] == "" {
+		servicelabel.OwnUpdate(spec).Canary = n
+	}
+	if d := stored.Update.GetPromoteAfter(); d != nil && labels[servicelabel.PromoteAfter] == "" {
+		servicelabel.OwnUpdate(spec).PromoteAfter = d
+	}
+	if labels[servicelabel.RestartMaxDelay] == "" {
+		spec.RestartMaxDelay = stored.RestartMaxDelay
+	}
 }
 
-func hasSettingsOfFormat3(s *api.ServiceSpec) bool {
+func hasRolloutSettings(s *api.ServiceSpec) bool {
 	return s.GetUpdate().GetCanary() > 0 || s.GetUpdate().GetPromoteAfter() != nil || s.GetRestartMaxDelay() != nil
 }
 
-func hasStatusOfFormat3(s *api.Service) bool {
+func hasRolloutState(s *api.Service) bool {
 	u := s.UpdateStatus
 	return s.RolledOut != nil || u.GetCanary() != nil || u.GetFirstStartedAt() != nil || u.GetRetrying() || u.GetProgress().GetStalled() ||
 		slices.ContainsFunc(s.Homes, func(h *api.SlotHome) bool { return h.GetHostname() != "" }) ||
 		slices.ContainsFunc(s.JobRuns, func(r *api.JobRun) bool { return len(r.GetSpecDigest()) > 0 })
 }
 
-// CopySettingsOfFormat3 copies the settings whose labels are selected from one spec to another, which may be a shallow copy.
-func CopySettingsOfFormat3(from, to *api.ServiceSpec, selected func(label string) bool) {
-	if n := from.Update.GetCanary(); selected(servicelabel.Canary) && n != to.Update.GetCanary() {
-		servicelabel.OwnUpdate(to).Canary = n
-	}
-	if d := from.Update.GetPromoteAfter(); selected(servicelabel.PromoteAfter) && !d.Equal(to.Update.GetPromoteAfter()) {
-		servicelabel.OwnUpdate(to).PromoteAfter = d
-	}
-	if selected(servicelabel.RestartMaxDelay) {
-		to.RestartMaxDelay = from.RestartMaxDelay
-	}
-}
-
-// MendService corrects a whole service that a client has sent back. One that does not know format 2 either drops its fields, or
-// leaves paused_by_user set when it resumes an update.
+// MendService corrects a whole service that a client has sent back. One that does not know the state of updates either drops its
+// fields, or leaves paused_by_user set when it resumes an update.
 func MendService(tx *store.Tx, old, s *api.Service) {
 	if len(s.Homes) == 0 {
 		s.Homes = old.Homes
@@ -63,12 +61,12 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 		s.UpdateStatus = s.UpdateStatus.Copy()
 		s.UpdateStatus.PausedByUser = false
 	}
-	if progress.IsDismissed(old.UpdateStatus) && progress.HasFailed(s.UpdateStatus) && !tx.CallerKnows(store.FormatDismissal) {
+	if progress.IsDismissed(old.UpdateStatus) && progress.HasFailed(s.UpdateStatus) && tx.CallerIsUndeclared() {
 		s.UpdateStatus = s.UpdateStatus.Copy()
 		s.UpdateStatus.Dismissed = true
 	}
 	KeepUnknownSettings(tx, &old.Spec, &s.Spec)
-	if tx.CallerKnows(store.FormatCanaries) || hasStatusOfFormat3(s) {
+	if !tx.CallerIsUndeclared() || hasRolloutState(s) {
 		return
 	}
 	if s.PreviousSpec != nil && old.PreviousSpec != nil && s.PreviousSpecVersion.Equal(old.PreviousSpecVersion) {
@@ -91,26 +89,12 @@ func MendService(tx *store.Tx, old, s *api.Service) {
 
 // KeptSlotState returns the state of a slot that a client has sent back, with the stored fields that the client does not know.
 func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
-	if sent == nil || stored == nil || tx.CallerKnows(store.FormatServedBefore) {
+	if sent == nil || stored == nil || !tx.CallerIsUndeclared() {
 		return cmp.Or(sent, stored)
 	}
 	kept := *sent
-	kept.ServedBefore = stored.ServedBefore
-	if tx.CallerKnows(store.FormatInterruptions) {
-		return &kept
-	}
-	kept.Interrupted = stored.Interrupted
-	if tx.CallerKnows(store.FormatEarlyExits) {
-		return &kept
-	}
-	kept.MustStayUp, kept.Replaces = stored.MustStayUp, stored.Replaces
-	if tx.CallerKnows(store.FormatLeftData) {
-		return &kept
-	}
-	kept.FormerHome = stored.FormerHome
-	if tx.CallerKnows(store.FormatCanaries) {
-		return &kept
-	}
+	kept.ServedBefore, kept.Interrupted = stored.ServedBefore, stored.Interrupted
+	kept.MustStayUp, kept.Replaces, kept.FormerHome = stored.MustStayUp, stored.Replaces, stored.FormerHome
 	kept.HomeHostname, kept.LeftVolumeOn = stored.HomeHostname, stored.LeftVolumeOn
 	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
 	return &kept
@@ -118,8 +102,7 @@ func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 
 // KeptResourceFields returns a resource that a client has sent back, with the stored fields that the client does not know.
 func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource {
-	const formatSessions = 4
-	if tx.CallerKnows(kinds.OwnersFormat) {
+	if !tx.CallerIsUndeclared() {
 		return sent
 	}
 
@@ -128,23 +111,16 @@ func KeptResourceFields(tx *store.Tx, stored, sent *api.Resource) *api.Resource 
 	if len(sent.Finalizers) == 0 {
 		kept.Finalizers = stored.Finalizers
 	}
-	if !tx.CallerKnows(formatSessions) {
-		kept.SessionID = cmp.Or(sent.SessionID, stored.SessionID)
-	}
-	if !tx.CallerKnows(store.FormatResources) {
-		kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
-	}
+	kept.SessionID = cmp.Or(sent.SessionID, stored.SessionID)
+	kept.Status, kept.TTL = cmp.Or(sent.Status, stored.Status), cmp.Or(sent.TTL, stored.TTL)
 	return &kept
 }
 
 // KeptExtensionFields is like KeptResourceFields, for an extension.
 func KeptExtensionFields(tx *store.Tx, stored, sent *api.Extension) *api.Extension {
 	kept := *sent
-	if !tx.CallerKnows(store.FormatMaxVersions) {
-		kept.MaxVersions = stored.MaxVersions
-	}
-	if !tx.CallerKnows(store.FormatSchemas) {
-		kept.Schema = cmp.Or(sent.Schema, stored.Schema)
+	if tx.CallerIsUndeclared() {
+		kept.MaxVersions, kept.Schema = stored.MaxVersions, cmp.Or(sent.Schema, stored.Schema)
 	}
 	return &kept
 }
@@ -154,9 +130,9 @@ func KeptExtensionFields(tx *store.Tx, stored, sent *api.Extension) *api.Extensi
 func CheckOwnership(tx *store.Tx, stored, kept *api.Resource) error {
 	isSame := kept.Owner == stored.GetOwner() && slices.Equal(kept.Finalizers, stored.GetFinalizers())
 	isStale := stored != nil && stored.Meta.Version.Index != kept.Meta.Version.Index // the store refuses that with a better error
-	if isSame || isStale || tx.CallerKnows(kinds.OwnersFormat) {
+	if isSame || isStale || !tx.CallerIsUndeclared() {
 		return nil
 	}
-	return errkind.New(errkind.Refused, "only a client that knows cluster format %d can set an owner or finalizers", kinds.OwnersFormat).
-		On(store.Resources.Noun(), kept.Annotations.Name).WithHint("send the header %s: %d", wire.Format, kinds.OwnersFormat)
+	return errkind.New(errkind.Refused, "only a client that declares its cluster format can set an owner or finalizers").
+		On(store.Resources.Noun(), kept.Annotations.Name).WithHint("send the header %s: %d", wire.Format, clusterformat.Oldest)
 }

@@ -1,4 +1,4 @@
-package dockerview
+package upgrade
 
 import (
 	"slices"
@@ -9,10 +9,9 @@ import (
 	"holdfast/internal/orchestration/taskreason"
 )
 
-// Tasks have no codes before cluster format 4. The functions here recover the codes from the texts of those releases. These texts are
-// history: do not change them when a message is reworded.
+// Before format 4, the status of a task had only a text. These texts are stored data: do not change them when a message is reworded.
 
-// parseReason returns the code of a released status, or nil.
+// parseReason returns the code of a status that was stored without one, or nil.
 func parseReason(s *api.TaskStatus) *api.TaskReason {
 	switch {
 	case s.State == api.TaskState_ASSIGNED && strings.HasPrefix(s.Message, "assigned to "):
