@@ -43,7 +43,6 @@ func TestSettingsNeedTheirFormat(t *testing.T) {
 		"a value of zero":      {update(&api.ServiceSpec{RestartMaxDelay: &types.Duration{}}), clusterformat.Oldest},
 		"a service of a stack": {&holdfast.DeployRequest{Services: []api.ServiceSpec{{}, canary}}, clusterformat.Oldest},
 		"a drain":              {&api.UpdateNodeRequest{Spec: &api.NodeSpec{Drain: &api.Drain{Evict: true}}}, clusterformat.Oldest},
-		"the hold":             {&api.UpdateClusterRequest{Spec: &api.ClusterSpec{HoldFormat: true}}, 1},
 		"a transaction":        {create(&api.Resource{Finalizers: []string{"cloud"}}), clusterformat.Oldest},
 		"what was read":        {create(&api.Resource{Meta: api.Meta{Generation: 1}}), 1},
 	} {
@@ -59,6 +58,13 @@ func TestSettingsNeedTheirFormat(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The hold can be set and released in every format.
+func TestHoldNeedsNoFormat(t *testing.T) {
+	if err := clusterformat.CheckRequest(1, &api.UpdateClusterRequest{Spec: &api.ClusterSpec{HoldFormat: true}}); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 )
@@ -58,7 +59,7 @@ func (c *Client) Resolve(ctx context.Context, kind holdfast.Kind, arg string) (*
 			return nil, ambiguous(found, name).On(noun, arg)
 		}
 	}
-	return nil, errkind.New(errkind.NotFound, "not found").On(noun, arg)
+	return nil, errcode.NotFound.New().On(noun, arg)
 }
 
 // ResolveToRemove is Resolve for a removal. A hostname stands for what is left of a former manager, if there is one: nobody who removes

@@ -97,7 +97,8 @@ func TestCacheAndReconcile(t *testing.T) {
 	check(t, err)
 	_, err = cache.Get("bad")
 	wantError(t, err, errkind.Invalid, "cannot be decoded into the Go type")
-	want(t, len(must(cache.Items())), 2)
+	_, err = cache.Items()
+	wantError(t, err, errkind.Invalid, "cannot be decoded into the Go type")
 
 	withPaint := paintCache.Triggers(func(p item) (names []string) {
 		for _, w := range must(cache.Find(p.Name)) {

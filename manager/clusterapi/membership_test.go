@@ -60,7 +60,7 @@ func newMembership(t *testing.T, node loopNode) *clusterapi.Membership {
 	}
 
 	return clusterapi.NewMembership(clusterapi.Config{
-		Node: node, Store: s, ClusterID: "cluster",
+		Node: node, Store: s, ClusterID: "cluster", Clock: time.Now,
 		RandomID: func() uint64 { return 2 },
 		Hello: func(context.Context, string) (*holdfast.HelloResponse, error) {
 			return &holdfast.HelloResponse{NodeID: joiningID, Format: s.Status().Format}, nil

@@ -1,8 +1,9 @@
 // Command apibreaks fails if a report of apidiff has a break that the changelog does not name. scripts/check-api runs it.
 //
-//	apidiff -m -incompatible OLD NEW | apibreaks CHANGELOG MODULE PACKAGE...
+//	apibreaks CHANGELOG <REPORT
 //
-// Only breaks in the given packages count. The changelog names them as `typed.Cache.List`, and a removed package by its import path.
+// Each line has the import path of a package, and then a line of apidiff or the word "removed". The changelog names a break as
+// `typed.Cache.List`, and a removed package by its import path.
 package main
 
 import (
@@ -13,7 +14,6 @@ import (
 	"os"
 	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"holdfast/internal/testsupport/compat"
@@ -21,27 +21,27 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	if len(os.Args) < 4 {
-		log.Fatal("usage: apibreaks CHANGELOG MODULE PACKAGE... <REPORT")
+	if len(os.Args) != 2 {
+		log.Fatal("usage: apibreaks CHANGELOG <REPORT")
 	}
 	report, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := check(string(report), os.Args[1], os.Args[2], os.Args[3:]); err != nil {
+	if err := check(string(report), os.Args[1]); err != nil {
 		log.Fatalf("%v\nsee docs/contribute/compatibility.md", err)
 	}
 }
 
-func check(report, changelog, module string, packages []string) error {
+func check(report, changelog string) error {
 	var breaks []compat.Break
 	for line := range strings.Lines(report) {
 		line = strings.TrimSpace(line)
-		pkg, name, err := parse(line, module)
+		name, err := nameOf(line)
 		if err != nil {
 			return err
 		}
-		if slices.Contains(packages, pkg) && !raisesFormat(line) {
+		if !raisesFormat(line) {
 			breaks = append(breaks, compat.Break{Text: line, Name: name})
 		}
 	}
@@ -53,27 +53,24 @@ func check(report, changelog, module string, packages []string) error {
 	return err
 }
 
-// parse returns the import path of the package that a line of the report is about, and the name of the break.
-func parse(line, module string) (pkg, name string, err error) {
-	if match := regexp.MustCompile(`^- package (\S+): removed$`).FindStringSubmatch(line); match != nil {
-		return match[1], match[1], nil
+// nameOf returns the name of the break in a line of the report.
+func nameOf(line string) (string, error) {
+	pkg, change, _ := strings.Cut(line, " ")
+	if change == "removed" {
+		return pkg, nil
 	}
 
-	// For example: "- ./client/typed.(*Cache[T]).List: removed". The packages of other modules have their whole path.
-	match := regexp.MustCompile(`^- (\./)?((?:[^\s(\[]*/)?[\w-]+)\.((?:\[[^\]]*\]|[^\s,:\[])+)[,:]`).FindStringSubmatch(line)
+	// For example: "(*Cache[T]).List: removed".
+	match := regexp.MustCompile(`^((?:\[[^\]]*\]|[^\s,:\[])+)[,:]`).FindStringSubmatch(change)
 	if match == nil {
-		return "", "", fmt.Errorf("cannot read this line of apidiff's report: %q", line)
+		return "", fmt.Errorf("cannot read this line of apidiff's report: %q", line)
 	}
-	pkg = match[2]
-	if isInModule := match[1] != ""; isInModule {
-		pkg = path.Join(module, pkg)
-	}
-	return pkg, path.Base(pkg) + "." + regexp.MustCompile(`\[.*\]|[(*)]`).ReplaceAllString(match[3], ""), nil
+	return path.Base(pkg) + "." + regexp.MustCompile(`\[.*\]|[(*)]`).ReplaceAllString(match[1], ""), nil
 }
 
 // raisesFormat reports whether a line is the rise of store.Format. That constant is the newest format that a build can read.
 func raisesFormat(line string) bool {
 	var from, to int
-	_, err := fmt.Sscanf(line, "- ./manager/state/store.Format: value changed from %d to %d", &from, &to)
+	_, err := fmt.Sscanf(line, "holdfast/manager/state/store Format: value changed from %d to %d", &from, &to)
 	return err == nil && from < to
 }

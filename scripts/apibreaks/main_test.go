@@ -13,27 +13,24 @@ func TestCheck(t *testing.T) {
 	if err := os.WriteFile(changelog, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	packages := []string{"holdfast/client", "holdfast/client/typed", "holdfast/manager/state/store", "holdfast/old"}
 
 	for report, want := range map[string]string{ // a part of the error, or "" if the check passes
 		"": "",
-		"- ./client/typed.(*Cache[T]).List: removed\n":                "",
-		"- package holdfast/old: removed\n":                           "",
-		"- ./manager/rules.Lineage: removed\n":                        "",
-		"- google.golang.org/grpc.Server.Stop: removed\n":             "",
-		"- ./manager/state/store.Format: value changed from 7 to 8\n": "",
+		"holdfast/client/typed (*Cache[T]).List: removed\n":                "",
+		"holdfast/old removed\n":                                           "",
+		"holdfast/manager/state/store Format: value changed from 7 to 8\n": "",
 
-		"- ./client/typed.(*Cache[T]).Items: removed\n":                   "`typed.Cache.Items`",
-		"- ./client/typed.Cache: removed\n":                               "`typed.Cache`",
-		"- ./client/typed.Pair[K, V].Key: removed\n":                      "`typed.Pair.Key`",
-		"- ./client.Options.Retry: changed from int to a/b.C\n":           "`client.Options.Retry`",
-		"- ./client.(*conn).Close, method set of *Client: removed\n":      "`client.conn.Close`",
-		"- package holdfast/client: removed\n":                            "`holdfast/client`",
-		"- ./manager/state/store.Format: value changed from 7 to 6\n":     "`store.Format`",
-		"- ./manager/state/store.FormatExec: value changed from 3 to 4\n": "`store.FormatExec`",
-		"Incompatible changes:\n":                                         "cannot read",
+		"holdfast/client/typed (*Cache[T]).Items: removed\n":                   "`typed.Cache.Items`",
+		"holdfast/client/typed Cache: removed\n":                               "`typed.Cache`",
+		"holdfast/client/typed Pair[K, V].Key: removed\n":                      "`typed.Pair.Key`",
+		"holdfast/client Options.Retry: changed from int to a/b.C\n":           "`client.Options.Retry`",
+		"holdfast/client (*conn).Close, method set of *Client: removed\n":      "`client.conn.Close`",
+		"holdfast/client removed\n":                                            "`holdfast/client`",
+		"holdfast/manager/state/store Format: value changed from 7 to 6\n":     "`store.Format`",
+		"holdfast/manager/state/store FormatExec: value changed from 3 to 4\n": "`store.FormatExec`",
+		"holdfast/client Incompatible changes\n":                               "cannot read",
 	} {
-		err := check(report, changelog, "holdfast", packages)
+		err := check(report, changelog)
 		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: got %v, want %q", report, err, want)
 		}

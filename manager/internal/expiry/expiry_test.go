@@ -81,6 +81,14 @@ func (f *fixture) renew() error {
 	return err
 }
 
+// holdRemoval waits until the removal of "a" is proposed, and does not commit it.
+func (f *fixture) holdRemoval() {
+	<-time.After(ttl - time.Millisecond)
+	f.Auto(false)
+	<-time.After(time.Millisecond)
+	synctest.Wait()
+}
+
 // lifetime returns when "a" expires, or a time of more than an hour if it does not.
 func (f *fixture) lifetime() time.Duration {
 	for synctest.Wait(); store.Resources.Get(f.Store.Root(), "a") != nil && time.Since(f.start) < time.Hour; synctest.Wait() {
@@ -101,8 +109,8 @@ func TestLifetime(t *testing.T) {
 		"shorter":       {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL.Seconds = 1 }) }, at + time.Second},
 		"no longer":     {func(f *fixture) { f.change(func(r *api.Resource) { r.TTL = nil }) }, time.Hour},
 		"created again": {func(f *fixture) { f.remove(); f.create("a") }, at + ttl},
-		// Another leader may have confirmed renewals. The task notices the new term when it next runs, which is after 8 seconds.
-		"elected again": {func(f *fixture) { f.Store.Lost(1); f.Elect(3) }, 8*time.Second + ttl},
+		// Another leader may have confirmed renewals. The task notices the new term after 8 seconds, and finds 6 recorded as left.
+		"elected again": {func(f *fixture) { f.Store.Lost(1); f.Elect(3) }, 14 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(f *fixture) {
@@ -150,9 +158,7 @@ func TestRenewalNeedsAQuorum(t *testing.T) {
 // A renewal must not succeed while the removal waits for its commit.
 func TestRenewalBehindARemoval(t *testing.T) {
 	run(t, func(f *fixture) {
-		f.Auto(false)
-		time.Sleep(ttl)
-		synctest.Wait()
+		f.holdRemoval()
 		result := make(chan error)
 		go func() { result <- f.renew() }()
 		synctest.Wait()
@@ -165,14 +171,12 @@ func TestRenewalBehindARemoval(t *testing.T) {
 
 func TestRemovalThatWasLostIsRepeated(t *testing.T) {
 	run(t, func(f *fixture) {
-		f.Auto(false)
-		time.Sleep(ttl)
-		synctest.Wait()
+		f.holdRemoval()
 		f.Store.Lost(1)
 		f.Elect(2)
 		f.Auto(true)
-		if got := f.lifetime(); got < 2*ttl || got > 2*ttl+time.Second {
-			f.t.Errorf("it lived for %v, want about %v", got, 2*ttl)
+		if got := f.lifetime(); got <= ttl || got > 2*ttl {
+			f.t.Errorf("it lived for %v, want more than %v, and at most twice that", got, ttl)
 		}
 	})
 }

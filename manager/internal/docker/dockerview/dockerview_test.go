@@ -10,6 +10,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 func TestError(t *testing.T) {
@@ -44,32 +45,34 @@ func TestError(t *testing.T) {
 
 func TestTask(t *testing.T) {
 	const scheduling = "pending task scheduling"
+	refused := func(refusals ...*api.NodeRefusal) taskreason.Status { return taskreason.Refused(refusals) }
 	for _, c := range []struct {
 		state                 api.TaskState
-		message, err          string
+		status                taskreason.Status
 		wantMessage, wantText string
 	}{
-		{api.TaskState_NEW, "", "", "created", ""},
-		{api.TaskState_ASSIGNED, "assigned to worker1", "", "scheduler assigned task to node", ""},
-		{api.TaskState_FAILED, "started", "no suitable node: 1 node is down", "started", "no suitable node: 1 node is down"},
-		{api.TaskState_PENDING, "waiting for another service", "db does not run", "waiting for another service", "db does not run"},
-		{api.TaskState_PENDING, "waiting for a node", "no suitable node: odd", scheduling, "no suitable node: odd"},
-		{api.TaskState_PENDING, "waiting for a node", "no Docker Engine has joined", scheduling, "no suitable node: no Docker Engine has joined"},
+		{api.TaskState_NEW, taskreason.Status{}, "created", ""},
+		{api.TaskState_ASSIGNED, taskreason.AssignedTo("worker1"), "scheduler assigned task to node", ""},
+		{api.TaskState_FAILED, taskreason.Status{Message: "started", Err: "no suitable node"}, "started", "no suitable node"},
+		{api.TaskState_PENDING, taskreason.Status{Message: "waiting", Err: "db does not run"}, "waiting", "db does not run"},
+		{api.TaskState_PENDING, taskreason.WaitingForNode("odd"), scheduling, "odd"},
+		{api.TaskState_PENDING, refused(), scheduling, "no suitable node: " + refused().Err},
 		{
-			api.TaskState_PENDING, "waiting for a node",
-			"no suitable node: 1 node is excluded by the constraint node.labels.a==b, 2 nodes are on a different platform",
+			api.TaskState_PENDING,
+			refused(&api.NodeRefusal{Code: taskreason.Constraint, Nodes: 1, Argument: "a==b"}, &api.NodeRefusal{Code: taskreason.Platform, Nodes: 2}),
 			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
 		},
 		{
-			api.TaskState_PENDING, "waiting for a node", "no suitable node: 1 node is down, 1 node is drained",
+			api.TaskState_PENDING, refused(&api.NodeRefusal{Code: taskreason.Down, Nodes: 1}, &api.NodeRefusal{Code: taskreason.Drained, Nodes: 1}),
 			scheduling, "no suitable node (2 nodes not available for new tasks): 1 node is down, 1 node is drained",
 		},
 	} {
-		stored := &api.Task{Status: api.TaskStatus{State: c.state, Message: c.message, Err: c.err}}
+		stored := &api.Task{Status: api.TaskStatus{State: c.state}}
+		c.status.Set(&stored.Status)
 		if got := Task(stored).Status; got.Message != c.wantMessage || got.Err != c.wantText {
 			t.Errorf("got %q and %q, want %q and %q", got.Message, got.Err, c.wantMessage, c.wantText)
 		}
-		if stored.Status.Message != c.message || stored.Status.Err != c.err {
+		if stored.Status.Message != c.status.Message || stored.Status.Err != c.status.Err {
 			t.Errorf("the stored status has changed to %v", &stored.Status)
 		}
 	}

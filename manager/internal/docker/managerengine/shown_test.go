@@ -9,13 +9,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/errkind"
+	"holdfast/internal/model/errcode"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
 func TestErrorsHaveSwarmsCodeAndWords(t *testing.T) {
-	err := errkind.Field("spec.mode", "cannot be changed").On("service", "web").WithHint("create another one")
+	err := errcode.Immutable.At("spec.mode").On("service", "web").WithHint("create another one")
 	got := status.Convert(reworded(err))
 	if got.Code() != codes.Unimplemented || got.Message() != "service mode change is not allowed; create another one" {
 		t.Errorf("got %v", got)

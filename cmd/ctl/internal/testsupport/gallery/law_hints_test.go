@@ -67,6 +67,7 @@ func TestCommandsInTheSource(t *testing.T) {
 
 			source, err := os.ReadFile(name)
 			for _, text := range stringsIn(source) {
+				text = strings.ReplaceAll(text, `the old "ctl `, "") // a command of the release whose data is migrated
 				for _, found := range mention.FindAllStringSubmatch(text, -1) {
 					checked++
 					if err := checkMention(ctl, found[1]); err != nil {
