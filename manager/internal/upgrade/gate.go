@@ -11,15 +11,19 @@ import (
 func IsAwaited(c *api.Cluster) bool { return c != nil && c.Format < clusterformat.Oldest }
 
 // Admit refuses the changes of a transaction while a cluster awaits its upgrade. It lets the release of a hold pass, and transactions that
-// have called store.Tx.PrecedeUpgrade. c may be nil.
-func Admit(c *api.Cluster, r state.Request, changes []state.Change) error {
+// have called store.Tx.PrecedeUpgrade. c may be nil. mayHandOver is set unless all other members are known to be upgraded.
+func Admit(c *api.Cluster, r state.Request, changes []state.Change, mayHandOver bool) error {
 	if !IsAwaited(c) || r.PrecedesUpgrade || releasesHold(changes) {
 		return nil
 	}
 
 	const waits = "the cluster accepts no writes until its data is migrated from format %d, "
 	if c.Spec.HoldFormat {
-		return errkind.New(errkind.Refused, waits+"which --hold-format prevents", max(1, c.Format)).
+		kind := errkind.Refused
+		if mayHandOver { // a member of the earlier release may lead in a moment
+			kind = errkind.NoLeader
+		}
+		return errkind.New(kind, waits+"which --hold-format prevents", max(1, c.Format)).
 			WithHint("to migrate it, which rules out a downgrade: ctl cluster update --hold-format=false")
 	}
 

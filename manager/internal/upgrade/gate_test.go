@@ -8,6 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/clusterformat"
+	"holdfast/manager/internal/upgrade"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -52,5 +54,13 @@ func TestGate(t *testing.T) {
 				t.Errorf("got %v, want %v with %q", err, c.kind, c.says)
 			}
 		})
+	}
+}
+
+// A new manager can win an election in a held cluster. Clients must repeat their writes until it has left the leadership to an old one.
+func TestWritesOutlastAHandOver(t *testing.T) {
+	held := &api.Cluster{Format: 6, Spec: api.ClusterSpec{HoldFormat: true}}
+	if err := upgrade.Admit(held, state.Request{}, nil, true); !errkind.Is(err, errkind.NoLeader) {
+		t.Errorf("got %v", err)
 	}
 }

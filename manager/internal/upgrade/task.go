@@ -84,7 +84,7 @@ func (t *Task) migrateOrHandOver(ctx context.Context, c *api.Cluster, others mem
 		t.Logger.Info("leaving the leadership to a manager that is not upgraded yet", "to", others.earlierVoter.Hostname, "format", c.Format)
 		return 0, t.Raft.TransferTo(ctx, others.earlierVoter.RaftID)
 	}
-	t.Logger.Warn(Admit(c, state.Request{}, nil).Error())
+	t.Logger.Warn(Admit(c, state.Request{}, nil, false).Error())
 	return 0, nil
 }
 

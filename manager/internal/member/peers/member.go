@@ -136,7 +136,9 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 // admitRequest is the value for store.Options.AdmitRequest.
 func (m *Member) admitRequest(r state.Request, changes []state.Change) error {
 	if m.Store.ClusterFormat() < store.Format { // this spares each write of an upgraded cluster a lookup
-		if err := upgrade.Admit(store.ClusterOf(m.Store.Root()), r, changes); err != nil {
+		mayBeEarlier := func(p holdfast.Peer) bool { return p.RaftID != m.RaftID && m.FormatOf(p.RaftID) < store.Format }
+		mayHandOver := slices.ContainsFunc(m.Store.Applied().Peers, mayBeEarlier)
+		if err := upgrade.Admit(store.ClusterOf(m.Store.Root()), r, changes, mayHandOver); err != nil {
 			return err
 		}
 	}
