@@ -1269,6 +1269,75 @@ func (m *RollbackWait) CopyInto(c *RollbackWait) {
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.
+func (m *LocalVolume) Copy() *LocalVolume {
+	if m == nil {
+		return nil
+	}
+	c := new(LocalVolume)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *LocalVolume) CopyInto(c *LocalVolume) {
+	*c = *m
+	m.Meta.CopyInto(&c.Meta)
+	m.Annotations.CopyInto(&c.Annotations)
+	if m.Writers != nil {
+		c.Writers = make([]LocalVolume_Writer, len(m.Writers))
+		for i := range m.Writers {
+			m.Writers[i].CopyInto(&c.Writers[i])
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// SetID implements StoreObject.
+func (m *LocalVolume) SetID(id string) { m.ID = id }
+
+// SetMeta implements StoreObject.
+func (m *LocalVolume) SetMeta(meta Meta) { m.Meta = meta }
+
+// Annotated implements StoreObject.
+func (m *LocalVolume) Annotated() *Annotations { return &m.Annotations }
+
+// SameSpec implements StoreObject.
+func (m *LocalVolume) SameSpec(other any) bool {
+	o, ok := other.(*LocalVolume)
+	if !ok {
+		return false
+	}
+	same := *o
+	same.ID, same.Meta = m.ID, m.Meta
+	return m.Equal(&same)
+}
+
+// TakeSpec implements StoreObject.
+func (m *LocalVolume) TakeSpec(from any) {
+	if o, ok := from.(*LocalVolume); ok {
+		id, meta := m.ID, m.Meta
+		*m = *o
+		m.ID, m.Meta = id, meta
+	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *LocalVolume_Writer) Copy() *LocalVolume_Writer {
+	if m == nil {
+		return nil
+	}
+	c := new(LocalVolume_Writer)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *LocalVolume_Writer) CopyInto(c *LocalVolume_Writer) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
 func (m *Swarm) Copy() *Swarm {
 	if m == nil {
 		return nil

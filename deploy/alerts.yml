@@ -156,15 +156,15 @@ groups:
         annotations:
           summary: A task of service {{ $labels.service }} keeps failing, and has been restarted {{ $value }} times.
           description: To see its output, run "ctl service logs {{ $labels.service }}".
-      - alert: HoldfastServiceLeftItsData
-        expr: max by (job, stack, service) (max_over_time(holdfast_service_slots_without_data[2m])) > 0
+      - alert: HoldfastServiceWaitsForData
+        expr: max by (job, stack, service, node) (max_over_time(holdfast_service_slots_waiting_for_data[2m])) > 0
+        for: 5m
         labels: {severity: critical}
         annotations:
-          summary: A task of service {{ $labels.service }} has left its local volumes on another node, and runs without that data.
+          summary: A task of service {{ $labels.service }} waits for node {{ $labels.node }}, which has its data.
           description: >-
-            To go back to the data, run "ctl service home --back {{ $labels.service }}".
-            To continue without it, or if the machine has only joined again with its disk, run
-            "ctl service home --accept {{ $labels.service }}".
+            To see what keeps the task from that node, run "ctl service why {{ $labels.service }}".
+            To continue without the data, run "ctl service home --accept {{ $labels.service }}".
       - alert: HoldfastUpdateFailed
         expr: max by (job, stack, service) (max_over_time(holdfast_service_state{state=~"update failed|rollback failed"}[2m]))
         labels: {severity: critical}

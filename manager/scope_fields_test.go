@@ -181,7 +181,7 @@ func label(o state.Object) string {
 func TestScopeChecksEveryField(t *testing.T) {
 	t.Parallel()
 	f, checker := newScopeFixture(t), rights.Checker{Differ: fielddiff.New(must(descriptors.New()))}
-	objects := append(f.objects(), &api.Swarm{ID: "s"})
+	objects := append(f.objects(), &api.Swarm{ID: "s"}, &api.LocalVolume{ID: "v"})
 	for _, table := range store.Tables() {
 		if !slices.ContainsFunc(objects, func(o state.Object) bool { return store.KindOf(o).Number == table.Kind() }) {
 			t.Errorf("the test has no %s", table.Noun())

@@ -117,7 +117,28 @@ func (m *ContainerBegin) CopyInto(c *ContainerBegin) {
 		w := &ContainerBegin_Inspect{Inspect: v.Inspect}
 		w.Inspect = v.Inspect.Copy()
 		c.Operation = w
+	case *ContainerBegin_FindVolumes:
+		w := &ContainerBegin_FindVolumes{FindVolumes: v.FindVolumes}
+		w.FindVolumes = v.FindVolumes.Copy()
+		c.Operation = w
 	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *FindVolumes) Copy() *FindVolumes {
+	if m == nil {
+		return nil
+	}
+	c := new(FindVolumes)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *FindVolumes) CopyInto(c *FindVolumes) {
+	*c = *m
+	c.Names = slices.Clone(m.Names)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -73,6 +73,10 @@ func (m *Object) CopyInto(c *Object) {
 		w := &Object_Swarm{Swarm: v.Swarm}
 		w.Swarm = v.Swarm.Copy()
 		c.Target = w
+	case *Object_LocalVolume:
+		w := &Object_LocalVolume{LocalVolume: v.LocalVolume}
+		w.LocalVolume = v.LocalVolume.Copy()
+		c.Target = w
 	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
@@ -131,6 +135,10 @@ func (m *Object) Value() api.StoreObject {
 		if v.Swarm != nil {
 			return v.Swarm
 		}
+	case *Object_LocalVolume:
+		if v.LocalVolume != nil {
+			return v.LocalVolume
+		}
 	}
 	return nil
 }
@@ -165,6 +173,8 @@ func (m *Object) ValueField() int32 {
 		return 1000
 	case *Object_Swarm:
 		return 1001
+	case *Object_LocalVolume:
+		return 1002
 	}
 	return 0
 }
@@ -196,6 +206,8 @@ func (m *Object) SetValue(v any) bool {
 		m.Target = &Object_Release{Release: v}
 	case *api.Swarm:
 		m.Target = &Object_Swarm{Swarm: v}
+	case *api.LocalVolume:
+		m.Target = &Object_LocalVolume{LocalVolume: v}
 	default:
 		return false
 	}

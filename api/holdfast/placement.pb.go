@@ -244,13 +244,20 @@ func (m *TaskMove) GetToNodeID() string {
 
 type ChooseHomeRequest struct {
 	ServiceID string `protobuf:"bytes,1,opt,name=service_id,json=serviceId,proto3" json:"service_id,omitempty"`
-	// The slot to decide about, or 0 for all slots that have left their data.
+	// With 0, the request is about the slots that wait for their data, or with go_back about those that have an earlier copy.
 	Slot uint64 `protobuf:"varint,2,opt,name=slot,proto3" json:"slot,omitempty"`
-	// Send the slots back. Otherwise their new nodes are accepted.
+	// Send the slots back to an earlier copy. Otherwise they continue without their data, or with a copy that the user has made.
 	GoBack bool `protobuf:"varint,3,opt,name=go_back,json=goBack,proto3" json:"go_back,omitempty"`
-	// The hostname or the ID of the node to go back to. It is needed if a slot has left data on several nodes.
-	Node             string `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
-	XXX_unrecognized []byte `json:"-"`
+	// The hostname or the ID of the new home. Without it, go_back needs exactly one earlier copy, and otherwise the scheduler chooses.
+	Node string `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"`
+	// Only say what would move.
+	DryRun bool `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	// Without go_back, a request that moves slots needs this field.
+	LeaveData bool `protobuf:"varint,6,opt,name=leave_data,json=leaveData,proto3" json:"leave_data,omitempty"`
+	// The service gets these constraints in the same transaction.
+	AddConstraints    []string `protobuf:"bytes,7,rep,name=add_constraints,json=addConstraints,proto3" json:"add_constraints,omitempty"`
+	RemoveConstraints []string `protobuf:"bytes,8,rep,name=remove_constraints,json=removeConstraints,proto3" json:"remove_constraints,omitempty"`
+	XXX_unrecognized  []byte   `json:"-"`
 }
 
 func (m *ChooseHomeRequest) Reset()         { *m = ChooseHomeRequest{} }
@@ -310,10 +317,40 @@ func (m *ChooseHomeRequest) GetNode() string {
 	return ""
 }
 
+func (m *ChooseHomeRequest) GetDryRun() bool {
+	if m != nil {
+		return m.DryRun
+	}
+	return false
+}
+
+func (m *ChooseHomeRequest) GetLeaveData() bool {
+	if m != nil {
+		return m.LeaveData
+	}
+	return false
+}
+
+func (m *ChooseHomeRequest) GetAddConstraints() []string {
+	if m != nil {
+		return m.AddConstraints
+	}
+	return nil
+}
+
+func (m *ChooseHomeRequest) GetRemoveConstraints() []string {
+	if m != nil {
+		return m.RemoveConstraints
+	}
+	return nil
+}
+
 type ChooseHomeResponse struct {
-	// The numbers of the slots that the decision applies to.
-	Slots            []uint64 `protobuf:"varint,1,rep,packed,name=slots,proto3" json:"slots,omitempty"`
-	XXX_unrecognized []byte   `json:"-"`
+	// The numbers of the service's slots that move.
+	Slots []uint64 `protobuf:"varint,1,rep,packed,name=slots,proto3" json:"slots,omitempty"`
+	// All slots that move, including those of other services.
+	Moves            []*HomeMove `protobuf:"bytes,2,rep,name=moves,proto3" json:"moves,omitempty"`
+	XXX_unrecognized []byte      `json:"-"`
 }
 
 func (m *ChooseHomeResponse) Reset()         { *m = ChooseHomeResponse{} }
@@ -352,6 +389,234 @@ func (m *ChooseHomeResponse) GetSlots() []uint64 {
 	return nil
 }
 
+func (m *ChooseHomeResponse) GetMoves() []*HomeMove {
+	if m != nil {
+		return m.Moves
+	}
+	return nil
+}
+
+// HomeMove is the move of a slot to another home.
+type HomeMove struct {
+	ServiceID string `protobuf:"bytes,1,opt,name=service_id,json=serviceId,proto3" json:"service_id,omitempty"`
+	Service   string `protobuf:"bytes,2,opt,name=service,proto3" json:"service,omitempty"`
+	Slot      uint64 `protobuf:"varint,3,opt,name=slot,proto3" json:"slot,omitempty"`
+	// The names of its local volumes.
+	Volumes []string `protobuf:"bytes,4,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	// The names of the nodes. The first is empty if the slot had no home, and the second if the scheduler chooses.
+	From             string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
+	To               string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
+	XXX_unrecognized []byte `json:"-"`
+}
+
+func (m *HomeMove) Reset()         { *m = HomeMove{} }
+func (m *HomeMove) String() string { return proto.CompactTextString(m) }
+func (*HomeMove) ProtoMessage()    {}
+func (*HomeMove) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a9290b2c3f8a6b75, []int{6}
+}
+func (m *HomeMove) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *HomeMove) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *HomeMove) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_HomeMove.Merge(m, src)
+}
+func (m *HomeMove) XXX_Size() int {
+	return m.Size()
+}
+func (m *HomeMove) XXX_DiscardUnknown() {
+	xxx_messageInfo_HomeMove.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_HomeMove proto.InternalMessageInfo
+
+func (m *HomeMove) GetServiceID() string {
+	if m != nil {
+		return m.ServiceID
+	}
+	return ""
+}
+
+func (m *HomeMove) GetService() string {
+	if m != nil {
+		return m.Service
+	}
+	return ""
+}
+
+func (m *HomeMove) GetSlot() uint64 {
+	if m != nil {
+		return m.Slot
+	}
+	return 0
+}
+
+func (m *HomeMove) GetVolumes() []string {
+	if m != nil {
+		return m.Volumes
+	}
+	return nil
+}
+
+func (m *HomeMove) GetFrom() string {
+	if m != nil {
+		return m.From
+	}
+	return ""
+}
+
+func (m *HomeMove) GetTo() string {
+	if m != nil {
+		return m.To
+	}
+	return ""
+}
+
+type PassHomesRequest struct {
+	// The node may have been removed.
+	FromNodeID string `protobuf:"bytes,1,opt,name=from_node_id,json=fromNodeId,proto3" json:"from_node_id,omitempty"`
+	// Without it, the cluster forgets the volumes.
+	ToNodeID string `protobuf:"bytes,2,opt,name=to_node_id,json=toNodeId,proto3" json:"to_node_id,omitempty"`
+	// The volumes to pass on. A slot moves if all of its volumes are among them. A volume that is in use cannot be forgotten in this way.
+	Volumes []string `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	// Pass on all volumes, and move all slots.
+	All bool `protobuf:"varint,4,opt,name=all,proto3" json:"all,omitempty"`
+	// Only say what would move.
+	DryRun           bool   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
+	XXX_unrecognized []byte `json:"-"`
+}
+
+func (m *PassHomesRequest) Reset()         { *m = PassHomesRequest{} }
+func (m *PassHomesRequest) String() string { return proto.CompactTextString(m) }
+func (*PassHomesRequest) ProtoMessage()    {}
+func (*PassHomesRequest) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a9290b2c3f8a6b75, []int{7}
+}
+func (m *PassHomesRequest) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *PassHomesRequest) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *PassHomesRequest) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_PassHomesRequest.Merge(m, src)
+}
+func (m *PassHomesRequest) XXX_Size() int {
+	return m.Size()
+}
+func (m *PassHomesRequest) XXX_DiscardUnknown() {
+	xxx_messageInfo_PassHomesRequest.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_PassHomesRequest proto.InternalMessageInfo
+
+func (m *PassHomesRequest) GetFromNodeID() string {
+	if m != nil {
+		return m.FromNodeID
+	}
+	return ""
+}
+
+func (m *PassHomesRequest) GetToNodeID() string {
+	if m != nil {
+		return m.ToNodeID
+	}
+	return ""
+}
+
+func (m *PassHomesRequest) GetVolumes() []string {
+	if m != nil {
+		return m.Volumes
+	}
+	return nil
+}
+
+func (m *PassHomesRequest) GetAll() bool {
+	if m != nil {
+		return m.All
+	}
+	return false
+}
+
+func (m *PassHomesRequest) GetDryRun() bool {
+	if m != nil {
+		return m.DryRun
+	}
+	return false
+}
+
+type PassHomesResponse struct {
+	Moves []*HomeMove `protobuf:"bytes,1,rep,name=moves,proto3" json:"moves,omitempty"`
+	// The slots that keep their home.
+	Staying []*HomeMove `protobuf:"bytes,2,rep,name=staying,proto3" json:"staying,omitempty"`
+	// The names of all volumes that the first node was known to have.
+	Volumes          []string `protobuf:"bytes,3,rep,name=volumes,proto3" json:"volumes,omitempty"`
+	XXX_unrecognized []byte   `json:"-"`
+}
+
+func (m *PassHomesResponse) Reset()         { *m = PassHomesResponse{} }
+func (m *PassHomesResponse) String() string { return proto.CompactTextString(m) }
+func (*PassHomesResponse) ProtoMessage()    {}
+func (*PassHomesResponse) Descriptor() ([]byte, []int) {
+	return fileDescriptor_a9290b2c3f8a6b75, []int{8}
+}
+func (m *PassHomesResponse) XXX_Unmarshal(b []byte) error {
+	return m.Unmarshal(b)
+}
+func (m *PassHomesResponse) XXX_Marshal(b []byte, deterministic bool) ([]byte, error) {
+	b = b[:cap(b)]
+	n, err := m.MarshalToSizedBuffer(b)
+	if err != nil {
+		return nil, err
+	}
+	return b[:n], nil
+}
+func (m *PassHomesResponse) XXX_Merge(src proto.Message) {
+	xxx_messageInfo_PassHomesResponse.Merge(m, src)
+}
+func (m *PassHomesResponse) XXX_Size() int {
+	return m.Size()
+}
+func (m *PassHomesResponse) XXX_DiscardUnknown() {
+	xxx_messageInfo_PassHomesResponse.DiscardUnknown(m)
+}
+
+var xxx_messageInfo_PassHomesResponse proto.InternalMessageInfo
+
+func (m *PassHomesResponse) GetMoves() []*HomeMove {
+	if m != nil {
+		return m.Moves
+	}
+	return nil
+}
+
+func (m *PassHomesResponse) GetStaying() []*HomeMove {
+	if m != nil {
+		return m.Staying
+	}
+	return nil
+}
+
+func (m *PassHomesResponse) GetVolumes() []string {
+	if m != nil {
+		return m.Volumes
+	}
+	return nil
+}
+
 func init() {
 	proto.RegisterType((*RebalanceRequest)(nil), "holdfast.v1.RebalanceRequest")
 	proto.RegisterType((*RebalanceResponse)(nil), "holdfast.v1.RebalanceResponse")
@@ -359,6 +624,9 @@ func init() {
 	proto.RegisterType((*TaskMove)(nil), "holdfast.v1.TaskMove")
 	proto.RegisterType((*ChooseHomeRequest)(nil), "holdfast.v1.ChooseHomeRequest")
 	proto.RegisterType((*ChooseHomeResponse)(nil), "holdfast.v1.ChooseHomeResponse")
+	proto.RegisterType((*HomeMove)(nil), "holdfast.v1.HomeMove")
+	proto.RegisterType((*PassHomesRequest)(nil), "holdfast.v1.PassHomesRequest")
+	proto.RegisterType((*PassHomesResponse)(nil), "holdfast.v1.PassHomesResponse")
 }
 
 func init() {
@@ -366,40 +634,54 @@ func init() {
 }
 
 var fileDescriptor_a9290b2c3f8a6b75 = []byte{
-	// 523 bytes of a gzipped FileDescriptorProto
-	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x74, 0x53, 0x41, 0x6f, 0x12, 0x41,
-	0x14, 0xee, 0x58, 0x58, 0xd8, 0x47, 0x6d, 0xec, 0x04, 0x2d, 0xc1, 0x38, 0x34, 0x6b, 0x4c, 0x9a,
-	0x6a, 0x40, 0xf1, 0xe0, 0xc1, 0x8b, 0x41, 0x62, 0xc4, 0x58, 0x63, 0xc6, 0x46, 0x13, 0x63, 0x42,
-	0x06, 0x66, 0xa0, 0x04, 0xd8, 0x87, 0x3b, 0x0b, 0xa6, 0x57, 0x7f, 0x81, 0x7f, 0xc1, 0x9b, 0x3f,
-	0xc5, 0x63, 0x8f, 0x3d, 0x11, 0xb3, 0xfc, 0x11, 0xb3, 0x3b, 0xb3, 0x5b, 0xd0, 0xf6, 0xf6, 0xde,
-	0xbc, 0xef, 0x7d, 0xef, 0xcb, 0xfb, 0xde, 0xc0, 0x83, 0x53, 0x9c, 0xc8, 0x81, 0xd0, 0x61, 0x43,
-	0xcc, 0x46, 0x8d, 0x2c, 0x99, 0x4d, 0x44, 0x5f, 0x4d, 0x95, 0x1f, 0xd6, 0x67, 0x01, 0x86, 0x48,
-	0x4b, 0x69, 0xa5, 0xbe, 0x78, 0x52, 0x2d, 0x0f, 0x71, 0x88, 0xc9, 0x7b, 0x23, 0x8e, 0x0c, 0xc4,
-	0xfb, 0x02, 0xb7, 0xb8, 0xea, 0x89, 0x89, 0xf0, 0xfb, 0x8a, 0xab, 0xaf, 0x73, 0xa5, 0x43, 0xda,
-	0x80, 0x92, 0x56, 0xc1, 0x62, 0xd4, 0x57, 0xdd, 0x91, 0xd4, 0x15, 0x72, 0xb0, 0x7d, 0xe8, 0xb6,
-	0x76, 0xa3, 0x65, 0x0d, 0x3e, 0x98, 0xe7, 0x4e, 0x5b, 0x73, 0xb0, 0x90, 0x8e, 0xd4, 0x74, 0x1f,
-	0x0a, 0x32, 0x38, 0xeb, 0x06, 0x73, 0xbf, 0x72, 0xe3, 0x80, 0x1c, 0x16, 0xb9, 0x23, 0x83, 0x33,
-	0x3e, 0xf7, 0xbd, 0xb7, 0xb0, 0xb7, 0xc6, 0xae, 0x67, 0xe8, 0x6b, 0x45, 0x9f, 0x41, 0xd1, 0xf6,
-	0x1a, 0xee, 0x52, 0xf3, 0x6e, 0x7d, 0x4d, 0x68, 0xdd, 0x0e, 0x69, 0xd9, 0xb6, 0x0c, 0xec, 0x8d,
-	0x61, 0x77, 0xb3, 0x46, 0x1f, 0x42, 0x7e, 0x8a, 0x8b, 0x8c, 0xe7, 0xf6, 0x06, 0xcf, 0x89, 0xd0,
-	0xe3, 0x63, 0x5c, 0x28, 0x6e, 0x30, 0xf4, 0x0e, 0x38, 0x81, 0x12, 0x1a, 0x8d, 0x48, 0x97, 0xdb,
-	0x8c, 0x96, 0x21, 0xff, 0x4d, 0x8c, 0x42, 0x5d, 0xd9, 0x4e, 0xb4, 0x9b, 0xc4, 0xfb, 0x49, 0xa0,
-	0x98, 0x32, 0xd0, 0xfb, 0x50, 0x08, 0x85, 0x1e, 0x77, 0x47, 0xb2, 0x42, 0xe2, 0xde, 0x16, 0x44,
-	0xcb, 0x9a, 0x13, 0x97, 0x3b, 0x6d, 0xee, 0xc4, 0xa5, 0x8e, 0xa4, 0x14, 0x72, 0x7a, 0x82, 0x61,
-	0xc2, 0x9e, 0xe3, 0x49, 0x4c, 0x1f, 0xc3, 0xce, 0x20, 0xc0, 0x69, 0xd7, 0x47, 0x19, 0x2f, 0x33,
-	0x19, 0x61, 0x77, 0xf9, 0x2a, 0xc0, 0xe9, 0x3b, 0x94, 0xaa, 0xd3, 0xe6, 0x30, 0x48, 0x63, 0x49,
-	0x8f, 0x00, 0x42, 0xcc, 0xf0, 0xb9, 0x04, 0xbf, 0x13, 0x2d, 0x6b, 0xc5, 0x13, 0xb4, 0xe8, 0x62,
-	0x68, 0x22, 0xe9, 0x7d, 0x27, 0xb0, 0xf7, 0xf2, 0x14, 0x51, 0xab, 0xd7, 0x38, 0xcd, 0xec, 0x7b,
-	0x04, 0x70, 0x69, 0x9f, 0xd5, 0x7b, 0x33, 0x5a, 0xd6, 0xdc, 0xcc, 0x3d, 0xee, 0x66, 0xe6, 0x5d,
-	0xa9, 0x7a, 0x1f, 0x0a, 0x43, 0xec, 0xf6, 0x44, 0x7f, 0x6c, 0x77, 0xe2, 0x0c, 0xb1, 0x25, 0xfa,
-	0xe3, 0x18, 0x1c, 0x2b, 0x33, 0xb2, 0x78, 0x12, 0x7b, 0x47, 0x40, 0xd7, 0x35, 0x58, 0x93, 0xcb,
-	0x90, 0x8f, 0xa9, 0x8c, 0x33, 0x39, 0x6e, 0x92, 0xe6, 0x27, 0x70, 0xdf, 0xa7, 0x37, 0x4a, 0xdf,
-	0x80, 0x9b, 0x1d, 0x07, 0xbd, 0xb7, 0x61, 0xdd, 0xbf, 0x27, 0x59, 0x65, 0xd7, 0x95, 0xcd, 0xb8,
-	0xe6, 0x47, 0xc8, 0xc7, 0xe3, 0x35, 0x3d, 0x06, 0xb8, 0x54, 0x43, 0x37, 0xdb, 0xfe, 0x5b, 0x55,
-	0xb5, 0x76, 0x6d, 0xdd, 0xf0, 0xb6, 0x5e, 0xfc, 0x8a, 0x18, 0xf9, 0x1d, 0x31, 0x72, 0x1e, 0x31,
-	0x72, 0x11, 0x31, 0xf2, 0x27, 0x62, 0xe4, 0xc7, 0x8a, 0x91, 0xf3, 0x15, 0xdb, 0xba, 0x58, 0xb1,
-	0xad, 0xcf, 0xec, 0xca, 0xaf, 0xf8, 0x3c, 0x0d, 0x7a, 0x4e, 0xf2, 0xcf, 0x9e, 0xfe, 0x0d, 0x00,
-	0x00, 0xff, 0xff, 0x27, 0xcb, 0x92, 0x52, 0xb3, 0x03, 0x00, 0x00,
+	// 744 bytes of a gzipped FileDescriptorProto
+	0x1f, 0x8b, 0x08, 0x00, 0x00, 0x00, 0x00, 0x00, 0x02, 0xff, 0x94, 0x55, 0xcd, 0x6a, 0xdb, 0x4a,
+	0x14, 0x8e, 0xfc, 0x2b, 0x9d, 0xe4, 0xfa, 0xc6, 0x43, 0xee, 0x8d, 0xc8, 0x25, 0x72, 0xd0, 0xe5,
+	0x72, 0xc3, 0xfd, 0xb1, 0xdb, 0x74, 0xd1, 0x45, 0x37, 0xc5, 0x31, 0xa5, 0x0e, 0x4d, 0x09, 0xd3,
+	0x40, 0xa0, 0x14, 0xcc, 0xc4, 0x33, 0x71, 0x8c, 0x65, 0x8d, 0xab, 0x19, 0xbb, 0xe4, 0x19, 0xba,
+	0x29, 0x7d, 0x83, 0x96, 0x2e, 0xfa, 0x02, 0x7d, 0x87, 0x2e, 0xb3, 0xcc, 0xca, 0x14, 0xe5, 0x45,
+	0xca, 0x8c, 0x7e, 0x2c, 0x3b, 0x71, 0x20, 0xbb, 0x73, 0xe6, 0x7c, 0xe7, 0xe8, 0x9b, 0xef, 0x7c,
+	0x92, 0xe0, 0xaf, 0x73, 0xee, 0xd1, 0x33, 0x22, 0x64, 0x83, 0x8c, 0xfa, 0x8d, 0x34, 0x19, 0x79,
+	0xa4, 0xcb, 0x86, 0xcc, 0x97, 0xf5, 0x51, 0xc0, 0x25, 0x47, 0xab, 0x49, 0xa5, 0x3e, 0x79, 0xb8,
+	0xb5, 0xd1, 0xe3, 0x3d, 0xae, 0xcf, 0x1b, 0x2a, 0x8a, 0x20, 0xee, 0x1b, 0x58, 0xc7, 0xec, 0x94,
+	0x78, 0xc4, 0xef, 0x32, 0xcc, 0xde, 0x8e, 0x99, 0x90, 0xa8, 0x01, 0xab, 0x82, 0x05, 0x93, 0x7e,
+	0x97, 0x75, 0xfa, 0x54, 0xd8, 0xc6, 0x4e, 0x7e, 0xd7, 0x6a, 0x56, 0xc2, 0x69, 0x0d, 0x5e, 0x45,
+	0xc7, 0xed, 0x96, 0xc0, 0x10, 0x43, 0xda, 0x54, 0xa0, 0x4d, 0x28, 0xd3, 0xe0, 0xa2, 0x13, 0x8c,
+	0x7d, 0x3b, 0xb7, 0x63, 0xec, 0x9a, 0xb8, 0x44, 0x83, 0x0b, 0x3c, 0xf6, 0xdd, 0x17, 0x50, 0xcd,
+	0x4c, 0x17, 0x23, 0xee, 0x0b, 0x86, 0x1e, 0x83, 0x19, 0xf7, 0x46, 0xb3, 0x57, 0xf7, 0xfe, 0xa8,
+	0x67, 0x88, 0xd6, 0xe3, 0x87, 0x34, 0xe3, 0xb6, 0x14, 0xec, 0x0e, 0xa0, 0x32, 0x5f, 0x43, 0xff,
+	0x42, 0x71, 0xc8, 0x27, 0xe9, 0x9c, 0xdf, 0xe6, 0xe6, 0x1c, 0x13, 0x31, 0x38, 0xe4, 0x13, 0x86,
+	0x23, 0x0c, 0xfa, 0x1d, 0x4a, 0x01, 0x23, 0x82, 0x47, 0x24, 0x2d, 0x1c, 0x67, 0x68, 0x03, 0x8a,
+	0xef, 0x48, 0x5f, 0x0a, 0x3b, 0xaf, 0xb9, 0x47, 0x89, 0xfb, 0xc9, 0x00, 0x33, 0x99, 0x80, 0xfe,
+	0x84, 0xb2, 0x24, 0x62, 0xd0, 0xe9, 0x53, 0xdb, 0x50, 0xbd, 0x4d, 0x08, 0xa7, 0xb5, 0x92, 0x2a,
+	0xb7, 0x5b, 0xb8, 0xa4, 0x4a, 0x6d, 0x8a, 0x10, 0x14, 0x84, 0xc7, 0xa5, 0x9e, 0x5e, 0xc0, 0x3a,
+	0x46, 0x0f, 0x60, 0xed, 0x2c, 0xe0, 0xc3, 0x8e, 0xcf, 0xa9, 0x12, 0x53, 0x3f, 0x22, 0xd6, 0xf2,
+	0x59, 0xc0, 0x87, 0x2f, 0x39, 0x65, 0xed, 0x16, 0x86, 0xb3, 0x24, 0xa6, 0xe8, 0x1f, 0x00, 0xc9,
+	0x53, 0x7c, 0x41, 0xe3, 0xd7, 0xc2, 0x69, 0xcd, 0x3c, 0xe6, 0x31, 0xda, 0x94, 0x51, 0x44, 0xdd,
+	0x8f, 0x39, 0xa8, 0xee, 0x9f, 0x73, 0x2e, 0xd8, 0x73, 0x3e, 0x4c, 0xd7, 0xf7, 0x1f, 0xc0, 0x6c,
+	0x7d, 0x31, 0xdf, 0x5f, 0xc2, 0x69, 0xcd, 0x4a, 0xb7, 0x87, 0xad, 0x74, 0x79, 0xb7, 0xb2, 0xde,
+	0x84, 0x72, 0x8f, 0x77, 0x4e, 0x49, 0x77, 0x10, 0x6b, 0x52, 0xea, 0xf1, 0x26, 0xe9, 0x0e, 0x14,
+	0x58, 0x31, 0x8b, 0x68, 0x61, 0x1d, 0x67, 0x97, 0x5f, 0xcc, 0x2e, 0x1f, 0x6d, 0x03, 0x78, 0x8c,
+	0x4c, 0x58, 0x87, 0x12, 0x49, 0xec, 0x92, 0xae, 0x59, 0xfa, 0xa4, 0x45, 0x24, 0x41, 0x7f, 0xc3,
+	0xaf, 0x84, 0xd2, 0x4e, 0x97, 0xfb, 0x42, 0x06, 0xa4, 0xef, 0x4b, 0x61, 0x97, 0x95, 0xd3, 0x70,
+	0x85, 0x50, 0xba, 0x3f, 0x3b, 0x45, 0xff, 0x03, 0x0a, 0x98, 0x5a, 0xe1, 0x1c, 0xd6, 0xd4, 0xd8,
+	0x6a, 0x54, 0xc9, 0xc0, 0xdd, 0x13, 0x40, 0x59, 0x4d, 0x62, 0xd3, 0x6d, 0x40, 0x51, 0x5d, 0x2d,
+	0x72, 0x4a, 0x01, 0x47, 0xc9, 0xcc, 0x3f, 0xb9, 0x5b, 0xfc, 0xa3, 0xfa, 0x33, 0xfe, 0x71, 0xbf,
+	0x18, 0x60, 0x26, 0x67, 0xf7, 0x14, 0xd9, 0x86, 0x72, 0x9c, 0xc4, 0xde, 0x4b, 0xd2, 0x54, 0xfe,
+	0x7c, 0x46, 0x7e, 0x1b, 0xca, 0x13, 0xee, 0x8d, 0x87, 0x4c, 0xd8, 0x05, 0x7d, 0xcb, 0x24, 0x55,
+	0x68, 0x65, 0x15, 0x2d, 0xb4, 0x85, 0x75, 0x8c, 0x2a, 0x90, 0x93, 0x5c, 0xcb, 0x6b, 0xe1, 0x9c,
+	0xe4, 0xee, 0x37, 0x03, 0xd6, 0x8f, 0x88, 0x10, 0x8a, 0xaa, 0x48, 0x3c, 0xb1, 0xe8, 0x43, 0xe3,
+	0x9e, 0x3e, 0xcc, 0xdd, 0xe5, 0xc3, 0x2c, 0xe1, 0xfc, 0x3c, 0xe1, 0x75, 0xc8, 0x13, 0xcf, 0xd3,
+	0x7e, 0x31, 0xb1, 0x0a, 0x97, 0xda, 0xc5, 0x7d, 0x6f, 0x40, 0x35, 0xc3, 0x3b, 0xde, 0xdb, 0x9d,
+	0x6f, 0xf8, 0xc2, 0x86, 0x50, 0x03, 0xca, 0x42, 0x92, 0x8b, 0xbe, 0xdf, 0xbb, 0x7b, 0xa1, 0x09,
+	0x6a, 0x39, 0xf1, 0xbd, 0x13, 0xb0, 0x8e, 0x92, 0xaf, 0x29, 0x3a, 0x00, 0x2b, 0xfd, 0x8c, 0xa1,
+	0xed, 0xb9, 0x99, 0x8b, 0x1f, 0xcf, 0x2d, 0x67, 0x59, 0x39, 0xba, 0xd0, 0xde, 0x67, 0x03, 0x8a,
+	0xfa, 0x8a, 0xe8, 0x10, 0x60, 0x66, 0x54, 0x34, 0xdf, 0x77, 0xe3, 0xad, 0xde, 0xaa, 0x2d, 0xad,
+	0xc7, 0x4a, 0x1d, 0x80, 0x95, 0xca, 0xb7, 0x40, 0x72, 0xd1, 0x0e, 0x0b, 0x24, 0x6f, 0xa8, 0xde,
+	0x7c, 0xfa, 0x35, 0x74, 0x8c, 0xef, 0xa1, 0x63, 0x5c, 0x86, 0x8e, 0x71, 0x15, 0x3a, 0xc6, 0x8f,
+	0xd0, 0x31, 0x3e, 0x5c, 0x3b, 0xc6, 0xe5, 0xb5, 0xb3, 0x72, 0x75, 0xed, 0xac, 0xbc, 0x76, 0x6e,
+	0xfd, 0x03, 0x3d, 0x49, 0x82, 0xd3, 0x92, 0xfe, 0xbd, 0x3c, 0xfa, 0x19, 0x00, 0x00, 0xff, 0xff,
+	0x63, 0x1b, 0x9a, 0xb7, 0xaa, 0x06, 0x00, 0x00,
 }
 
 func (this *RebalanceRequest) Equal(that interface{}) bool {
@@ -574,6 +856,28 @@ func (this *ChooseHomeRequest) Equal(that interface{}) bool {
 	if this.Node != that1.Node {
 		return false
 	}
+	if this.DryRun != that1.DryRun {
+		return false
+	}
+	if this.LeaveData != that1.LeaveData {
+		return false
+	}
+	if len(this.AddConstraints) != len(that1.AddConstraints) {
+		return false
+	}
+	for i := range this.AddConstraints {
+		if this.AddConstraints[i] != that1.AddConstraints[i] {
+			return false
+		}
+	}
+	if len(this.RemoveConstraints) != len(that1.RemoveConstraints) {
+		return false
+	}
+	for i := range this.RemoveConstraints {
+		if this.RemoveConstraints[i] != that1.RemoveConstraints[i] {
+			return false
+		}
+	}
 	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
 		return false
 	}
@@ -603,6 +907,153 @@ func (this *ChooseHomeResponse) Equal(that interface{}) bool {
 	}
 	for i := range this.Slots {
 		if this.Slots[i] != that1.Slots[i] {
+			return false
+		}
+	}
+	if len(this.Moves) != len(that1.Moves) {
+		return false
+	}
+	for i := range this.Moves {
+		if !this.Moves[i].Equal(that1.Moves[i]) {
+			return false
+		}
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *HomeMove) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*HomeMove)
+	if !ok {
+		that2, ok := that.(HomeMove)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if this.ServiceID != that1.ServiceID {
+		return false
+	}
+	if this.Service != that1.Service {
+		return false
+	}
+	if this.Slot != that1.Slot {
+		return false
+	}
+	if len(this.Volumes) != len(that1.Volumes) {
+		return false
+	}
+	for i := range this.Volumes {
+		if this.Volumes[i] != that1.Volumes[i] {
+			return false
+		}
+	}
+	if this.From != that1.From {
+		return false
+	}
+	if this.To != that1.To {
+		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *PassHomesRequest) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*PassHomesRequest)
+	if !ok {
+		that2, ok := that.(PassHomesRequest)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if this.FromNodeID != that1.FromNodeID {
+		return false
+	}
+	if this.ToNodeID != that1.ToNodeID {
+		return false
+	}
+	if len(this.Volumes) != len(that1.Volumes) {
+		return false
+	}
+	for i := range this.Volumes {
+		if this.Volumes[i] != that1.Volumes[i] {
+			return false
+		}
+	}
+	if this.All != that1.All {
+		return false
+	}
+	if this.DryRun != that1.DryRun {
+		return false
+	}
+	if !bytes.Equal(this.XXX_unrecognized, that1.XXX_unrecognized) {
+		return false
+	}
+	return true
+}
+func (this *PassHomesResponse) Equal(that interface{}) bool {
+	if that == nil {
+		return this == nil
+	}
+
+	that1, ok := that.(*PassHomesResponse)
+	if !ok {
+		that2, ok := that.(PassHomesResponse)
+		if ok {
+			that1 = &that2
+		} else {
+			return false
+		}
+	}
+	if that1 == nil {
+		return this == nil
+	} else if this == nil {
+		return false
+	}
+	if len(this.Moves) != len(that1.Moves) {
+		return false
+	}
+	for i := range this.Moves {
+		if !this.Moves[i].Equal(that1.Moves[i]) {
+			return false
+		}
+	}
+	if len(this.Staying) != len(that1.Staying) {
+		return false
+	}
+	for i := range this.Staying {
+		if !this.Staying[i].Equal(that1.Staying[i]) {
+			return false
+		}
+	}
+	if len(this.Volumes) != len(that1.Volumes) {
+		return false
+	}
+	for i := range this.Volumes {
+		if this.Volumes[i] != that1.Volumes[i] {
 			return false
 		}
 	}
@@ -833,6 +1284,44 @@ func (m *ChooseHomeRequest) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 		i -= len(m.XXX_unrecognized)
 		copy(dAtA[i:], m.XXX_unrecognized)
 	}
+	if len(m.RemoveConstraints) > 0 {
+		for iNdEx := len(m.RemoveConstraints) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.RemoveConstraints[iNdEx])
+			copy(dAtA[i:], m.RemoveConstraints[iNdEx])
+			i = encodeVarintPlacement(dAtA, i, uint64(len(m.RemoveConstraints[iNdEx])))
+			i--
+			dAtA[i] = 0x42
+		}
+	}
+	if len(m.AddConstraints) > 0 {
+		for iNdEx := len(m.AddConstraints) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.AddConstraints[iNdEx])
+			copy(dAtA[i:], m.AddConstraints[iNdEx])
+			i = encodeVarintPlacement(dAtA, i, uint64(len(m.AddConstraints[iNdEx])))
+			i--
+			dAtA[i] = 0x3a
+		}
+	}
+	if m.LeaveData {
+		i--
+		if m.LeaveData {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x30
+	}
+	if m.DryRun {
+		i--
+		if m.DryRun {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x28
+	}
 	if len(m.Node) > 0 {
 		i -= len(m.Node)
 		copy(dAtA[i:], m.Node)
@@ -889,6 +1378,20 @@ func (m *ChooseHomeResponse) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 		i -= len(m.XXX_unrecognized)
 		copy(dAtA[i:], m.XXX_unrecognized)
 	}
+	if len(m.Moves) > 0 {
+		for iNdEx := len(m.Moves) - 1; iNdEx >= 0; iNdEx-- {
+			{
+				size, err := m.Moves[iNdEx].MarshalToSizedBuffer(dAtA[:i])
+				if err != nil {
+					return 0, err
+				}
+				i -= size
+				i = encodeVarintPlacement(dAtA, i, uint64(size))
+			}
+			i--
+			dAtA[i] = 0x12
+		}
+	}
 	if len(m.Slots) > 0 {
 		dAtA2 := make([]byte, len(m.Slots)*10)
 		var j1 int
@@ -906,6 +1409,209 @@ func (m *ChooseHomeResponse) MarshalToSizedBuffer(dAtA []byte) (int, error) {
 		i = encodeVarintPlacement(dAtA, i, uint64(j1))
 		i--
 		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
+func (m *HomeMove) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *HomeMove) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *HomeMove) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if len(m.To) > 0 {
+		i -= len(m.To)
+		copy(dAtA[i:], m.To)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.To)))
+		i--
+		dAtA[i] = 0x32
+	}
+	if len(m.From) > 0 {
+		i -= len(m.From)
+		copy(dAtA[i:], m.From)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.From)))
+		i--
+		dAtA[i] = 0x2a
+	}
+	if len(m.Volumes) > 0 {
+		for iNdEx := len(m.Volumes) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Volumes[iNdEx])
+			copy(dAtA[i:], m.Volumes[iNdEx])
+			i = encodeVarintPlacement(dAtA, i, uint64(len(m.Volumes[iNdEx])))
+			i--
+			dAtA[i] = 0x22
+		}
+	}
+	if m.Slot != 0 {
+		i = encodeVarintPlacement(dAtA, i, uint64(m.Slot))
+		i--
+		dAtA[i] = 0x18
+	}
+	if len(m.Service) > 0 {
+		i -= len(m.Service)
+		copy(dAtA[i:], m.Service)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.Service)))
+		i--
+		dAtA[i] = 0x12
+	}
+	if len(m.ServiceID) > 0 {
+		i -= len(m.ServiceID)
+		copy(dAtA[i:], m.ServiceID)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.ServiceID)))
+		i--
+		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
+func (m *PassHomesRequest) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *PassHomesRequest) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *PassHomesRequest) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if m.DryRun {
+		i--
+		if m.DryRun {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x28
+	}
+	if m.All {
+		i--
+		if m.All {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x20
+	}
+	if len(m.Volumes) > 0 {
+		for iNdEx := len(m.Volumes) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Volumes[iNdEx])
+			copy(dAtA[i:], m.Volumes[iNdEx])
+			i = encodeVarintPlacement(dAtA, i, uint64(len(m.Volumes[iNdEx])))
+			i--
+			dAtA[i] = 0x1a
+		}
+	}
+	if len(m.ToNodeID) > 0 {
+		i -= len(m.ToNodeID)
+		copy(dAtA[i:], m.ToNodeID)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.ToNodeID)))
+		i--
+		dAtA[i] = 0x12
+	}
+	if len(m.FromNodeID) > 0 {
+		i -= len(m.FromNodeID)
+		copy(dAtA[i:], m.FromNodeID)
+		i = encodeVarintPlacement(dAtA, i, uint64(len(m.FromNodeID)))
+		i--
+		dAtA[i] = 0xa
+	}
+	return len(dAtA) - i, nil
+}
+
+func (m *PassHomesResponse) Marshal() (dAtA []byte, err error) {
+	size := m.Size()
+	dAtA = make([]byte, size)
+	n, err := m.MarshalToSizedBuffer(dAtA[:size])
+	if err != nil {
+		return nil, err
+	}
+	return dAtA[:n], nil
+}
+
+func (m *PassHomesResponse) MarshalTo(dAtA []byte) (int, error) {
+	size := m.Size()
+	return m.MarshalToSizedBuffer(dAtA[:size])
+}
+
+func (m *PassHomesResponse) MarshalToSizedBuffer(dAtA []byte) (int, error) {
+	i := len(dAtA)
+	_ = i
+	var l int
+	_ = l
+	if m.XXX_unrecognized != nil {
+		i -= len(m.XXX_unrecognized)
+		copy(dAtA[i:], m.XXX_unrecognized)
+	}
+	if len(m.Volumes) > 0 {
+		for iNdEx := len(m.Volumes) - 1; iNdEx >= 0; iNdEx-- {
+			i -= len(m.Volumes[iNdEx])
+			copy(dAtA[i:], m.Volumes[iNdEx])
+			i = encodeVarintPlacement(dAtA, i, uint64(len(m.Volumes[iNdEx])))
+			i--
+			dAtA[i] = 0x1a
+		}
+	}
+	if len(m.Staying) > 0 {
+		for iNdEx := len(m.Staying) - 1; iNdEx >= 0; iNdEx-- {
+			{
+				size, err := m.Staying[iNdEx].MarshalToSizedBuffer(dAtA[:i])
+				if err != nil {
+					return 0, err
+				}
+				i -= size
+				i = encodeVarintPlacement(dAtA, i, uint64(size))
+			}
+			i--
+			dAtA[i] = 0x12
+		}
+	}
+	if len(m.Moves) > 0 {
+		for iNdEx := len(m.Moves) - 1; iNdEx >= 0; iNdEx-- {
+			{
+				size, err := m.Moves[iNdEx].MarshalToSizedBuffer(dAtA[:i])
+				if err != nil {
+					return 0, err
+				}
+				i -= size
+				i = encodeVarintPlacement(dAtA, i, uint64(size))
+			}
+			i--
+			dAtA[i] = 0xa
+		}
 	}
 	return len(dAtA) - i, nil
 }
@@ -1032,6 +1738,24 @@ func (m *ChooseHomeRequest) Size() (n int) {
 	if l > 0 {
 		n += 1 + l + sovPlacement(uint64(l))
 	}
+	if m.DryRun {
+		n += 2
+	}
+	if m.LeaveData {
+		n += 2
+	}
+	if len(m.AddConstraints) > 0 {
+		for _, s := range m.AddConstraints {
+			l = len(s)
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	if len(m.RemoveConstraints) > 0 {
+		for _, s := range m.RemoveConstraints {
+			l = len(s)
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
 	if m.XXX_unrecognized != nil {
 		n += len(m.XXX_unrecognized)
 	}
@@ -1050,6 +1774,111 @@ func (m *ChooseHomeResponse) Size() (n int) {
 			l += sovPlacement(uint64(e))
 		}
 		n += 1 + sovPlacement(uint64(l)) + l
+	}
+	if len(m.Moves) > 0 {
+		for _, e := range m.Moves {
+			l = e.Size()
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *HomeMove) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	l = len(m.ServiceID)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	l = len(m.Service)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if m.Slot != 0 {
+		n += 1 + sovPlacement(uint64(m.Slot))
+	}
+	if len(m.Volumes) > 0 {
+		for _, s := range m.Volumes {
+			l = len(s)
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	l = len(m.From)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	l = len(m.To)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *PassHomesRequest) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	l = len(m.FromNodeID)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	l = len(m.ToNodeID)
+	if l > 0 {
+		n += 1 + l + sovPlacement(uint64(l))
+	}
+	if len(m.Volumes) > 0 {
+		for _, s := range m.Volumes {
+			l = len(s)
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	if m.All {
+		n += 2
+	}
+	if m.DryRun {
+		n += 2
+	}
+	if m.XXX_unrecognized != nil {
+		n += len(m.XXX_unrecognized)
+	}
+	return n
+}
+
+func (m *PassHomesResponse) Size() (n int) {
+	if m == nil {
+		return 0
+	}
+	var l int
+	_ = l
+	if len(m.Moves) > 0 {
+		for _, e := range m.Moves {
+			l = e.Size()
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	if len(m.Staying) > 0 {
+		for _, e := range m.Staying {
+			l = e.Size()
+			n += 1 + l + sovPlacement(uint64(l))
+		}
+	}
+	if len(m.Volumes) > 0 {
+		for _, s := range m.Volumes {
+			l = len(s)
+			n += 1 + l + sovPlacement(uint64(l))
+		}
 	}
 	if m.XXX_unrecognized != nil {
 		n += len(m.XXX_unrecognized)
@@ -1686,6 +2515,110 @@ func (m *ChooseHomeRequest) Unmarshal(dAtA []byte) error {
 			}
 			m.Node = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DryRun", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.DryRun = bool(v != 0)
+		case 6:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LeaveData", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.LeaveData = bool(v != 0)
+		case 7:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field AddConstraints", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.AddConstraints = append(m.AddConstraints, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
+		case 8:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RemoveConstraints", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.RemoveConstraints = append(m.RemoveConstraints, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := skipPlacement(dAtA[iNdEx:])
@@ -1813,6 +2746,608 @@ func (m *ChooseHomeResponse) Unmarshal(dAtA []byte) error {
 			} else {
 				return fmt.Errorf("proto: wrong wireType = %d for field Slots", wireType)
 			}
+		case 2:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Moves", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Moves = append(m.Moves, &HomeMove{})
+			if err := m.Moves[len(m.Moves)-1].Unmarshal(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipPlacement(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *HomeMove) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowPlacement
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: HomeMove: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: HomeMove: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ServiceID", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.ServiceID = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 2:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Service", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Service = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 3:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Slot", wireType)
+			}
+			m.Slot = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Slot |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 4:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Volumes", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Volumes = append(m.Volumes, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
+		case 5:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field From", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.From = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 6:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field To", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.To = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		default:
+			iNdEx = preIndex
+			skippy, err := skipPlacement(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *PassHomesRequest) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowPlacement
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: PassHomesRequest: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: PassHomesRequest: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field FromNodeID", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.FromNodeID = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 2:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ToNodeID", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.ToNodeID = string(dAtA[iNdEx:postIndex])
+			iNdEx = postIndex
+		case 3:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Volumes", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Volumes = append(m.Volumes, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field All", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.All = bool(v != 0)
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DryRun", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.DryRun = bool(v != 0)
+		default:
+			iNdEx = preIndex
+			skippy, err := skipPlacement(dAtA[iNdEx:])
+			if err != nil {
+				return err
+			}
+			if (skippy < 0) || (iNdEx+skippy) < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if (iNdEx + skippy) > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.XXX_unrecognized = append(m.XXX_unrecognized, dAtA[iNdEx:iNdEx+skippy]...)
+			iNdEx += skippy
+		}
+	}
+
+	if iNdEx > l {
+		return io.ErrUnexpectedEOF
+	}
+	return nil
+}
+func (m *PassHomesResponse) Unmarshal(dAtA []byte) error {
+	l := len(dAtA)
+	iNdEx := 0
+	for iNdEx < l {
+		preIndex := iNdEx
+		var wire uint64
+		for shift := uint(0); ; shift += 7 {
+			if shift >= 64 {
+				return ErrIntOverflowPlacement
+			}
+			if iNdEx >= l {
+				return io.ErrUnexpectedEOF
+			}
+			b := dAtA[iNdEx]
+			iNdEx++
+			wire |= uint64(b&0x7F) << shift
+			if b < 0x80 {
+				break
+			}
+		}
+		fieldNum := int32(wire >> 3)
+		wireType := int(wire & 0x7)
+		if wireType == 4 {
+			return fmt.Errorf("proto: PassHomesResponse: wiretype end group for non-group")
+		}
+		if fieldNum <= 0 {
+			return fmt.Errorf("proto: PassHomesResponse: illegal tag %d (wire type %d)", fieldNum, wire)
+		}
+		switch fieldNum {
+		case 1:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Moves", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Moves = append(m.Moves, &HomeMove{})
+			if err := m.Moves[len(m.Moves)-1].Unmarshal(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 2:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Staying", wireType)
+			}
+			var msglen int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				msglen |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			if msglen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + msglen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Staying = append(m.Staying, &HomeMove{})
+			if err := m.Staying[len(m.Staying)-1].Unmarshal(dAtA[iNdEx:postIndex]); err != nil {
+				return err
+			}
+			iNdEx = postIndex
+		case 3:
+			if wireType != 2 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Volumes", wireType)
+			}
+			var stringLen uint64
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return ErrIntOverflowPlacement
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				stringLen |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			intStringLen := int(stringLen)
+			if intStringLen < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			postIndex := iNdEx + intStringLen
+			if postIndex < 0 {
+				return ErrInvalidLengthPlacement
+			}
+			if postIndex > l {
+				return io.ErrUnexpectedEOF
+			}
+			m.Volumes = append(m.Volumes, string(dAtA[iNdEx:postIndex]))
+			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
 			skippy, err := skipPlacement(dAtA[iNdEx:])

@@ -98,6 +98,8 @@ func (m *ChooseHomeRequest) Copy() *ChooseHomeRequest {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *ChooseHomeRequest) CopyInto(c *ChooseHomeRequest) {
 	*c = *m
+	c.AddConstraints = slices.Clone(m.AddConstraints)
+	c.RemoveConstraints = slices.Clone(m.RemoveConstraints)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -115,5 +117,74 @@ func (m *ChooseHomeResponse) Copy() *ChooseHomeResponse {
 func (m *ChooseHomeResponse) CopyInto(c *ChooseHomeResponse) {
 	*c = *m
 	c.Slots = slices.Clone(m.Slots)
+	if m.Moves != nil {
+		c.Moves = make([]*HomeMove, len(m.Moves))
+		for i := range m.Moves {
+			c.Moves[i] = m.Moves[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *HomeMove) Copy() *HomeMove {
+	if m == nil {
+		return nil
+	}
+	c := new(HomeMove)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *HomeMove) CopyInto(c *HomeMove) {
+	*c = *m
+	c.Volumes = slices.Clone(m.Volumes)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *PassHomesRequest) Copy() *PassHomesRequest {
+	if m == nil {
+		return nil
+	}
+	c := new(PassHomesRequest)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *PassHomesRequest) CopyInto(c *PassHomesRequest) {
+	*c = *m
+	c.Volumes = slices.Clone(m.Volumes)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *PassHomesResponse) Copy() *PassHomesResponse {
+	if m == nil {
+		return nil
+	}
+	c := new(PassHomesResponse)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *PassHomesResponse) CopyInto(c *PassHomesResponse) {
+	*c = *m
+	if m.Moves != nil {
+		c.Moves = make([]*HomeMove, len(m.Moves))
+		for i := range m.Moves {
+			c.Moves[i] = m.Moves[i].Copy()
+		}
+	}
+	if m.Staying != nil {
+		c.Staying = make([]*HomeMove, len(m.Staying))
+		for i := range m.Staying {
+			c.Staying[i] = m.Staying[i].Copy()
+		}
+	}
+	c.Volumes = slices.Clone(m.Volumes)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

@@ -128,6 +128,7 @@ var Placement_ServiceDesc = grpc.ServiceDesc{
 
 const (
 	Homes_ChooseHome_FullMethodName = "/holdfast.v1.Homes/ChooseHome"
+	Homes_PassHomes_FullMethodName  = "/holdfast.v1.Homes/PassHomes"
 )
 
 // HomesClient is the client API for Homes service.
@@ -136,8 +137,10 @@ const (
 //
 // Homes is about the nodes that have the local volumes of slots.
 type HomesClient interface {
-	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// ChooseHome gives slots of a service other homes. The slots that have used the same volumes beside them follow.
 	ChooseHome(ctx context.Context, in *ChooseHomeRequest, opts ...grpc.CallOption) (*ChooseHomeResponse, error)
+	// PassHomes passes the homes of one node on to another, or gives them up.
+	PassHomes(ctx context.Context, in *PassHomesRequest, opts ...grpc.CallOption) (*PassHomesResponse, error)
 }
 
 type homesClient struct {
@@ -158,14 +161,26 @@ func (c *homesClient) ChooseHome(ctx context.Context, in *ChooseHomeRequest, opt
 	return out, nil
 }
 
+func (c *homesClient) PassHomes(ctx context.Context, in *PassHomesRequest, opts ...grpc.CallOption) (*PassHomesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PassHomesResponse)
+	err := c.cc.Invoke(ctx, Homes_PassHomes_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // HomesServer is the server API for Homes service.
 // All implementations must embed UnimplementedHomesServer
 // for forward compatibility.
 //
 // Homes is about the nodes that have the local volumes of slots.
 type HomesServer interface {
-	// ChooseHome decides about slots that have left their data: it sends them back, or accepts their new nodes.
+	// ChooseHome gives slots of a service other homes. The slots that have used the same volumes beside them follow.
 	ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error)
+	// PassHomes passes the homes of one node on to another, or gives them up.
+	PassHomes(context.Context, *PassHomesRequest) (*PassHomesResponse, error)
 	mustEmbedUnimplementedHomesServer()
 }
 
@@ -178,6 +193,9 @@ type UnimplementedHomesServer struct{}
 
 func (UnimplementedHomesServer) ChooseHome(context.Context, *ChooseHomeRequest) (*ChooseHomeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ChooseHome not implemented")
+}
+func (UnimplementedHomesServer) PassHomes(context.Context, *PassHomesRequest) (*PassHomesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PassHomes not implemented")
 }
 func (UnimplementedHomesServer) mustEmbedUnimplementedHomesServer() {}
 func (UnimplementedHomesServer) testEmbeddedByValue()               {}
@@ -218,6 +236,24 @@ func _Homes_ChooseHome_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Homes_PassHomes_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PassHomesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HomesServer).PassHomes(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Homes_PassHomes_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HomesServer).PassHomes(ctx, req.(*PassHomesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Homes_ServiceDesc is the grpc.ServiceDesc for Homes service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -228,6 +264,10 @@ var Homes_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ChooseHome",
 			Handler:    _Homes_ChooseHome_Handler,
+		},
+		{
+			MethodName: "PassHomes",
+			Handler:    _Homes_PassHomes_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -19,10 +19,12 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/encoding/codec"
 	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/rpc/wire"
 	"holdfast/internal/testsupport/registrytest"
 	"holdfast/manager/backup"
 	"holdfast/manager/controlapi"
+	"holdfast/manager/controllers"
 	"holdfast/manager/follow"
 	"holdfast/manager/objectapi"
 	"holdfast/manager/rules"
@@ -136,6 +138,9 @@ func assigned(ts *testscript.TestScript, _ bool, args []string) {
 		}
 
 		t := &api.Task{ServiceID: found[0].ID, Slot: 1, NodeID: n.ID, DesiredState: api.TaskState_RUNNING}
+		if localdata.HasHomes(&found[0].Spec) {
+			t.SlotState = &api.SlotState{Home: n.ID, HomeHostname: args[1]}
+		}
 		if len(args) > 2 {
 			t.Status.State = api.TaskState(api.TaskState_value[args[2]])
 		}
@@ -312,6 +317,7 @@ func serve(s *follow.Store, socket string) (stop func(), err error) {
 			return nil
 		}))
 	api.RegisterControlServer(server, controlapi.New(s, committed{s.MemoryStore}))
+	holdfast.RegisterHomesServer(server, &controllers.Server{Store: s})
 	holdfast.RegisterObjectsServer(server, objectapi.New(s, committed{s.MemoryStore}, files))
 	holdfast.RegisterStacksServer(server, stackapi.New(stackapi.Config{Store: s, Reader: committed{s.MemoryStore}, Files: files}))
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{

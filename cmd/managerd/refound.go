@@ -54,7 +54,7 @@ client can mistake it for the real cluster.
 Workers find the restored manager if it has the address of a former manager, so it takes such an address if this
 machine has one. Otherwise, redirect the workers at once. Engines keep the containers that are in the backup, and
 remove those that were started later. The tasks of an engine that does not connect in time are replaced. Tasks with
-local volumes wait for their node instead, until you drain or remove it.`
+local volumes wait for their node instead.`
 
 // restoreCommand returns the command that restores a cluster from a backup.
 func (p *program) restoreCommand() *cobra.Command {

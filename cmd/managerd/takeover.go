@@ -258,6 +258,10 @@ func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
 	for _, f := range plan.Findings {
 		lines = append(lines, "  "+cmp.Or(f.Subject, "swarm")+": "+f.Text)
 	}
+	if len(plan.Bound) > 0 {
+		lines = append(lines, "These services have local volumes, so their tasks will wait for their nodes instead of failing over: "+
+			strings.Join(plan.Bound, ", ")+". If the volumes are only caches, add the label holdfast.sticky=false.")
+	}
 	if len(plan.Findings) == 0 {
 		lines = append(lines, "No container would stop or start.")
 	}

@@ -60,7 +60,7 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Writes", "Send", call.LeaderOnly, call.Operators},  // each write is checked like a call of its own
 		{"holdfast.v1.Support", "LogLevel GetReport", call.Revealing, call.Admins},
 		{"holdfast.v1.Placement", "Rebalance", call.Writing, call.Operators},
-		{"holdfast.v1.Homes", "ChooseHome", call.Writing, call.Operators},
+		{"holdfast.v1.Homes", "ChooseHome PassHomes", call.Writing, call.Operators},
 		{"holdfast.v1.Stacks", "Deploy Stage Remove Rollback", call.Writing, call.Operators},
 		{"holdfast.v1.Stacks", "Compare", call.LeaderOnly, call.Operators},
 		{"holdfast.v1.Stacks", "List History GetRelease", call.Reading, call.Readers},

@@ -20,13 +20,13 @@ func (c *converter) serviceLabels(f *firstError, path string, spec *api.ServiceS
 // misplacedLabels reports the holdfast.* labels of everything but services.
 func (c *converter) misplacedLabels() {
 	for key, o := range c.project.Services {
-		c.ignoreLabels("services."+key, servicelabel.Misplaced(o.Labels)) // these are the container's
+		c.ignoreLabels("services."+key, servicelabel.MisplacedBesideVolumes(o.Labels)) // these are the container's
 	}
 	for key, o := range c.project.Networks {
 		c.ignoreLabels("networks."+key, servicelabel.Misplaced(o.Labels))
 	}
 	for key, o := range c.project.Volumes {
-		c.ignoreLabels("volumes."+key, servicelabel.Misplaced(o.Labels))
+		c.ignoreLabels("volumes."+key, servicelabel.MisplacedBesideVolumes(o.Labels))
 	}
 	for key, o := range c.project.Secrets {
 		c.ignoreLabels("secrets."+key, servicelabel.Misplaced(o.Labels))

@@ -71,6 +71,8 @@ type Result struct {
 	Rewritten []string
 	// Misread has the names of the env files whose encoding changes their values.
 	Misread []string
+	// ExternalVolumes has the names of the volumes that must exist already.
+	ExternalVolumes []string
 	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
 	// and the files say. An existing stack may have been deployed that way. It is nil if it is the same.
 	WithStackAsProject *Result
@@ -166,7 +168,7 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	}
 	return &Result{
 		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites), Misread: distinct(rep.envFiles),
-		earlier: pass.earlier, converter: c,
+		ExternalVolumes: c.externalVolumes(), earlier: pass.earlier, converter: c,
 	}, nil
 }
 

@@ -150,6 +150,16 @@ func (c *converter) volume(f *firstError, path string, v types.ServiceVolumeConf
 	}
 }
 
+// externalVolumes returns the names of the external volumes that services use, in the order of their keys.
+func (c *converter) externalVolumes() (names []string) {
+	for _, key := range sortedKeys(c.project.Volumes) {
+		if bool(c.project.Volumes[key].External) && c.usedVolumes[key] {
+			names = append(names, c.volumeName(&firstError{}, "", key))
+		}
+	}
+	return names
+}
+
 func (c *converter) volumeName(f *firstError, path, key string) string {
 	declared, ok := c.project.Volumes[key]
 	if !ok {

@@ -118,7 +118,8 @@ func TestSwarmKitClientLosesNoField(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := nodes.Nodes[0]
-	n.Spec.Availability, n.Spec.Drain, n.Spec.ListenPort = api.NodeSpec_DRAIN, &api.Drain{Deadline: hour, Evict: true}, 2400
+	n.Spec.Availability, n.Spec.ListenPort = api.NodeSpec_DRAIN, 2400
+	n.Spec.Drain = &api.Drain{Deadline: hour, Evict: true, StopBoundTasks: true}
 	checkSwarmKitClient(t, "NodeSpec", func(s *api.NodeSpec) *api.Annotations { return &s.Annotations },
 		map[*api.NodeSpec]updater[*api.NodeSpec]{&n.Spec: func(ctx context.Context, spec *api.NodeSpec) (*api.NodeSpec, error) {
 			r, err := c.UpdateNode(ctx, &api.UpdateNodeRequest{NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: spec})

@@ -6,7 +6,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -15,18 +14,17 @@ import (
 // concerned is what some changes concern.
 type concerned struct {
 	all      bool
-	nodes    bool              // a node has changed
-	services map[string]bool   // IDs
-	ofTasks  map[string]bool   // IDs of services whose tasks, or the nodes of those, have changed
-	names    map[string]bool   // of both
-	stacks   map[string]string // by the IDs in ofTasks, if the tasks have local volumes
+	nodes    bool            // a node has changed
+	services map[string]bool // IDs
+	ofTasks  map[string]bool // IDs of services whose tasks, or the nodes of those, have changed
+	names    map[string]bool // of both
 
 	advancing map[string]string // names of the patient services whose tasks have come closer to running, by ID
 }
 
 func concernedBy(tx store.ReadTx, c leader.Changes, patient map[string]time.Time) concerned {
 	found := concerned{
-		all: c.All, services: map[string]bool{}, ofTasks: map[string]bool{}, names: map[string]bool{}, stacks: map[string]string{},
+		all: c.All, services: map[string]bool{}, ofTasks: map[string]bool{}, names: map[string]bool{},
 		advancing: map[string]string{},
 	}
 	for _, change := range c.Objects {
@@ -74,11 +72,6 @@ func (c *concerned) addWaiting(tx store.ReadTx) {
 		c.addServices(tx, store.ByDependency(name))
 		c.addServices(tx, store.ByName(name)) // such a service may wait for the tasks of a removed one
 	}
-	for id, stack := range c.stacks {
-		if store.Services.Version(tx, id) == 0 { // see view.formerUsers
-			c.addServices(tx, store.ByStack(stack))
-		}
-	}
 }
 
 // addServices adds the services that have a value in an index, without decoding them.
@@ -95,9 +88,6 @@ func (c *concerned) addServices(tx store.ReadTx, by store.By) {
 func (c *concerned) addTask(t *api.Task) {
 	if t.ServiceID != "" {
 		c.ofTasks[t.ServiceID], c.names[t.ServiceAnnotations.Name] = true, true
-	}
-	if stack := t.ServiceAnnotations.Labels[store.StackLabel]; stack != "" && task.HasLocalVolume(&t.Spec) {
-		c.stacks[t.ServiceID] = stack
 	}
 }
 

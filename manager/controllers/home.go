@@ -2,27 +2,28 @@ package controllers
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/constraint"
 	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/display"
+	"holdfast/manager/internal/rules/copies"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// ChooseHome implements holdfast.HomesServer. It stores the decision, and Services carries it out.
+// ChooseHome implements holdfast.HomesServer.
 func (s *Server) ChooseHome(ctx context.Context, r *holdfast.ChooseHomeRequest) (*holdfast.ChooseHomeResponse, error) {
-	if r.Node != "" && !r.GoBack {
-		return nil, errkind.Field("node", "requires go_back")
-	}
 	reply := &holdfast.ChooseHomeResponse{}
-	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
+	err := s.updateOrTry(ctx, r.DryRun, func(tx *store.Tx) error {
 		service := store.Services.Get(tx, r.ServiceID).Copy()
 		if service == nil {
 			return errcode.NotFound.New().On(store.Services.Noun(), r.ServiceID)
@@ -31,12 +32,18 @@ func (s *Server) ChooseHome(ctx context.Context, r *holdfast.ChooseHomeRequest) 
 		if err != nil {
 			return err
 		}
-		c := choice{ChooseHomeRequest: r, service: service, view: v, now: tx.Now()}
-		if reply.Slots, err = c.store(); err != nil {
+
+		c := choice{ChooseHomeRequest: r, relocation: newRelocation(tx), service: service, view: v}
+		if err := c.carryOut(); err != nil {
 			return errkind.Naming(err, store.Services.Noun(), service.Spec.Annotations.Name)
 		}
-		_, err = store.Services.Update(tx, service)
-		return err
+		reply.Slots, reply.Moves = nil, c.describe()
+		for _, m := range reply.Moves {
+			if m.ServiceID == service.ID {
+				reply.Slots = append(reply.Slots, m.Slot)
+			}
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -44,83 +51,206 @@ func (s *Server) ChooseHome(ctx context.Context, r *holdfast.ChooseHomeRequest) 
 	return reply, nil
 }
 
-// choice is a user's decision about the slots of a service that have left their data.
+// updateOrTry runs a transaction, and writes nothing in a dry run.
+func (s *Server) updateOrTry(ctx context.Context, isDryRun bool, change func(*store.Tx) error) error {
+	_, err := s.Store.Update(ctx, func(tx *store.Tx) error {
+		if err := change(tx); err != nil || !isDryRun {
+			return err
+		}
+		return errDryRun
+	})
+	if errors.Is(err, errDryRun) {
+		return nil
+	}
+	return err
+}
+
+// choice is a user's decision about the homes of a service's slots.
 type choice struct {
 	*holdfast.ChooseHomeRequest
-	service *api.Service
+	*relocation
+	service *api.Service // a copy, which gets the new constraints
 	view    *view
-	now     time.Time
 }
 
-// store puts the decision into the service, and returns the slots that it applies to.
-func (c choice) store() (decided []uint64, _ error) {
-	var all []*api.LeftData
-	for _, slot := range localdata.Slots(c.service.LeftData) {
-		left := slices.DeleteFunc(slices.Clone(c.service.LeftData), func(d *api.LeftData) bool { return d.Slot != slot })
-		places := slices.DeleteFunc(slices.Clone(left), func(d *api.LeftData) bool { return !c.names(d) })
-		switch {
-		case len(places) == 0:
-			all = append(all, left...)
-			continue
-		case c.GoBack:
-			if err := c.checkWayBack(places); err != nil {
-				return nil, err
-			}
-			// The user has chosen among the copies, so the others are given up.
-			left, places[0].Decision = places, api.LeftData_GO_BACK
-		default:
-			for _, d := range left {
-				d.Decision = api.LeftData_ACCEPT
-			}
-		}
-		all, decided = append(all, left...), append(decided, slot)
-	}
-	// Accepting twice is harmless, but a user who asks for the data must not believe that it is back.
-	if len(decided) == 0 && c.GoBack {
-		return nil, errkind.New(errkind.Refused, "no such slot has left its data, so there is nothing to go back to").
-			WithHint("to see what was left where: ctl service home %s", c.quotedName())
-	}
-	c.service.LeftData = all
-	return decided, nil
-}
-
-// names reports whether the request is about a record.
-func (c choice) names(d *api.LeftData) bool {
-	return (c.Slot == 0 || c.Slot == d.Slot) && (c.Node == "" || c.Node == d.NodeID || strings.EqualFold(c.Node, d.Hostname))
-}
-
-func (c choice) quotedName() string { return display.ShellWord(c.service.Spec.Annotations.Name) }
-
-// checkWayBack fails unless a slot can go back to exactly one place. Otherwise its task would be stopped for nothing.
-func (c choice) checkWayBack(places []*api.LeftData) error {
-	d := places[0]
-	if len(places) > 1 {
-		var names []string
-		for _, d := range places {
-			names = append(names, localdata.NodeName(d))
-		}
-		return errkind.New(errkind.Refused, "task %d has left data on several nodes; from the oldest to the newest: %s",
-			d.Slot, strings.Join(names, ", ")).
-			WithHint("choose one, for example: ctl service home --back --slot %d --node %s %s", d.Slot, d.NodeID, c.quotedName())
-	}
+func (c choice) carryOut() error {
 	if !localdata.HasHomes(&c.service.Spec) {
-		return errkind.New(errkind.Refused, "no longer mounts a local volume").WithHint("add the mount again, and repeat the command")
+		return errkind.New(errkind.Refused, "has no homes, because it is global, or keeps no data in local volumes")
 	}
-	nodeID := d.NodeID
-	if heir := task.Heir(c.view.Node(d.NodeID), d.Hostname, slices.Values(c.view.Workers())); heir != nil {
-		nodeID = heir.ID
+	if err := c.editConstraints(); err != nil {
+		return err
 	}
-	if d.OnNamesake && nodeID != d.NodeID {
-		return errkind.New(errkind.Refused, "task %d already runs on the node that has taken the place of %s", d.Slot, localdata.NodeName(d)).
-			WithHint("check its data, and then end the report: ctl service home --accept --slot %d %s", d.Slot, c.quotedName())
+
+	plan := c.planAccept
+	if c.GoBack {
+		plan, c.goesBack = c.planWayBack, true
 	}
-	if c.view.Node(nodeID) == nil {
-		return errkind.New(errkind.Refused, "task %d cannot go back to node %s, which was removed", d.Slot, localdata.NodeName(d)).
-			WithHint("let that machine join again with the same hostname, and repeat the command")
+	if err := plan(c.candidates()); err != nil {
+		return err
 	}
-	if why := c.view.balance.Reserve(c.service, d.Slot, nodeID, c.now); why != "" {
-		return errkind.New(errkind.Refused, "task %d cannot go back to node %s, which is %s", d.Slot, localdata.NodeName(d), why).
-			WithHint("make that node eligible for the service, and repeat the command")
+	if len(c.moves) > 0 && !c.GoBack && !c.LeaveData && !c.DryRun {
+		return errkind.New(errkind.Refused, "its tasks would leave their data, which the request does not allow").
+			WithHint("set leave_data, or upgrade ctl")
+	}
+
+	c.addFollowers()
+	if err := c.write(); err != nil || len(c.AddConstraints)+len(c.RemoveConstraints) == 0 {
+		return err
+	}
+	_, err := rules.UpdateService(c.tx, c.service.ID, &store.Services.Get(c.tx, c.service.ID).Meta.Version, &c.service.Spec)
+	return err
+}
+
+func (c choice) editConstraints() error {
+	if len(c.AddConstraints)+len(c.RemoveConstraints) == 0 {
+		return nil
+	}
+	if c.service.Spec.Task.Placement == nil {
+		c.service.Spec.Task.Placement = &api.Placement{}
+	}
+	p := c.service.Spec.Task.Placement
+
+	for _, text := range c.RemoveConstraints {
+		unwanted, _ := constraint.Parse(text) // one that is not valid matches only by its text
+		i := slices.IndexFunc(p.Constraints, func(has string) bool {
+			parsed, err := constraint.Parse(has)
+			return has == text || err == nil && parsed == unwanted
+		})
+		if i < 0 {
+			return errkind.New(errkind.Invalid, "has no constraint %q", text)
+		}
+		p.Constraints = slices.Delete(p.Constraints, i, i+1)
+	}
+	p.Constraints = append(p.Constraints, c.AddConstraints...)
+	return nil
+}
+
+// candidates returns the slots that the request may be about. A service that has never had a task can be given a home beforehand.
+func (c choice) candidates() []*resident {
+	all := residentsOf(c.tx, c.service)
+	if len(all) == 0 {
+		all = append(all, newResident(c.service, 1))
+	}
+	return slices.DeleteFunc(all, func(r *resident) bool { return c.Slot != 0 && r.slot != c.Slot })
+}
+
+// planAccept moves the slots that wait, or the one that the request singles out.
+func (c choice) planAccept(slots []*resident) error {
+	if len(slots) == 0 {
+		return errkind.New(errkind.NotFound, "has no slot %d", c.Slot)
+	}
+	to, err := c.target()
+	if err != nil {
+		return err
+	}
+	if isSingledOut := len(slots) == 1 && (c.Slot != 0 || to != nil); !isSingledOut {
+		slots = slices.DeleteFunc(slots, func(r *resident) bool { return !c.waits(r) })
+		if to != nil && len(slots) == 0 {
+			return errkind.New(errkind.Refused, "has several tasks, and none waits for its data").WithHint("choose one with --slot")
+		}
+	}
+
+	for _, r := range slots {
+		// The copies that the slot does not leave behind would attract it again.
+		hasCopy := slices.ContainsFunc(r.uses, func(u copies.Use) bool { return len(copies.Named(c.tx, u.Name)) > 0 })
+		switch {
+		case to == nil && hasCopy && (r.home == nil || !r.writes()):
+			return errkind.New(errkind.Refused, "task %d would go to a node that has %s", r.slot, localdata.Named(r.volumes())).
+				WithHint("choose its node: ctl service home --accept --node NODE %s", c.quotedName())
+		case r.home.GetNodeID() == to.GetNodeID() && (to == nil || !c.waits(r)): // it may wait because its home lacks one of its volumes
+			continue
+		case to != nil && len(c.moves) > 0 && c.moves[0].home.GetNodeID() != r.home.GetNodeID():
+			return errkind.New(errkind.Refused, "its tasks wait for several nodes, whose data cannot all be on one").WithHint("choose one with --slot")
+		}
+		if err := c.send(r, to); err != nil {
+			return err
+		}
 	}
 	return nil
 }
+
+// waits reports whether a slot cannot run at its home, or could not with the new constraints.
+func (c choice) waits(r *resident) bool {
+	if r.current != nil && localdata.Waits(r.current) {
+		return true
+	}
+	n := c.view.Node(r.home.GetNodeID())
+	takesTasks := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
+	return r.home != nil && (!takesTasks || !c.view.Matches(n, c.service.Spec.Task.Placement))
+}
+
+// target returns the node that the request names, or nil. Of several with one hostname, the ready one is meant.
+func (c choice) target() (*api.SlotHome, error) {
+	if c.Node == "" {
+		return nil, nil //nolint:nilnil // the scheduler chooses
+	}
+	named := slices.DeleteFunc(slices.Clone(c.view.Workers()), func(n *api.Node) bool {
+		return n.ID != c.Node && !strings.EqualFold(n.Description.GetHostname(), c.Node)
+	})
+	if len(named) > 1 {
+		named = slices.DeleteFunc(named, func(n *api.Node) bool { return n.Status.State != api.NodeStatus_READY })
+	}
+	if len(named) != 1 {
+		return nil, errkind.New(errkind.NotFound, "%q is not the hostname or the whole ID of exactly one engine", c.Node)
+	}
+	return copies.PlaceOf(named[0]), nil
+}
+
+// planWayBack moves the slots that have an earlier copy.
+func (c choice) planWayBack(slots []*resident) error {
+	for _, r := range slots {
+		switch places := c.earlierCopies(r, len(slots) == 1); len(places) {
+		case 0:
+		case 1:
+			if err := c.send(r, &api.SlotHome{NodeID: places[0].NodeID, Hostname: places[0].Hostname}); err != nil {
+				return err
+			}
+		default:
+			var names []string
+			for _, v := range places {
+				names = append(names, kinds.NodeOfCopy(v))
+			}
+			return errkind.New(errkind.Refused, "task %d has earlier copies on several nodes: %s", r.slot, strings.Join(names, ", ")).
+				WithHint("choose one: ctl service home --back --slot %d --node NODE %s", r.slot, c.quotedName())
+		}
+	}
+
+	if len(c.moves) == 0 { // a user who asks for the data must not believe that it is back
+		return errkind.New(errkind.Refused, "has no such earlier copy, so there is nothing to go back to").
+			WithHint("to see where its data is: ctl service home %s", c.quotedName())
+	}
+	return nil
+}
+
+// earlierCopies returns one record for each node to which a slot could go back. A slot that is singled out may take any slot's copy.
+func (c choice) earlierCopies(r *resident, isSingledOut bool) (places []*api.LocalVolume) {
+	for _, u := range r.uses {
+		for _, v := range copies.Named(c.tx, u.Name) {
+			isNamed := c.Node == "" || c.Node == v.NodeID || strings.EqualFold(c.Node, v.Hostname)
+			isOwn := copies.HasWriter(v, copies.WriterOf(r.service, r.slot)) || isSingledOut && c.Node != ""
+			isKnown := slices.ContainsFunc(places, func(other *api.LocalVolume) bool { return other.NodeID == v.NodeID })
+			if v.Earlier && isNamed && isOwn && !isKnown {
+				places = append(places, v)
+			}
+		}
+	}
+	return places
+}
+
+// send adds a move. It fails if the new home could not run the slot, whose task would then be stopped for nothing.
+func (c choice) send(r *resident, to *api.SlotHome) error {
+	if to != nil {
+		why := c.view.balance.Reserve(c.service, r.slot, to.NodeID, c.tx.Now())
+		if servicelabel.IsEphemeral(c.view.Node(to.NodeID)) {
+			why = "ephemeral"
+		}
+		if why != "" {
+			return errkind.New(errkind.Refused, "task %d cannot go to node %s, which is %s", r.slot, localdata.NodeName(to), why).
+				WithHint("make that node eligible for the service, or add --constraint-rm and --constraint-add")
+		}
+	}
+	c.moves = append(c.moves, move{resident: r, to: to})
+	return nil
+}
+
+func (c choice) quotedName() string { return display.ShellWord(c.service.Spec.Annotations.Name) }

@@ -83,7 +83,7 @@ func TestNodeThatIsGoneReleasesAddresses(t *testing.T) {
 	}{
 		"replicated": {service(replicas(1)), 1, 1},
 		"global":     {service(func(s *api.ServiceSpec) { s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }), 1, 1},
-		"sticky":     {service(func(s *api.ServiceSpec) { s.Sticky = true }), 1, 1},
+		"sticky":     {service(func(s *api.ServiceSpec) { s.Sticky = true }), 3, 1},
 		"no restart": {service(func(s *api.ServiceSpec) { s.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_NONE} }), 1, 0},
 		"never":      {service(func(s *api.ServiceSpec) { s.NodeLoss = &api.NodeLoss{Wait: true} }), 3, 1},
 		"docker run": {(*world).attachContainer, 0, 0},

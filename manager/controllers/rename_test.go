@@ -14,11 +14,10 @@ func TestRenamedServiceWaitsForTheOldTask(t *testing.T) {
 	for name, c := range map[string]struct {
 		spec    func(*api.ServiceSpec)
 		lingers time.Duration
-	}{"a volume": {plain, 5 * time.Second}, "sticky": {sticky, 5 * time.Second}, "never": {never, time.Hour}} {
+	}{"a volume": {plain, time.Hour}, "sticky": {sticky, time.Hour}, "never": {never, time.Hour}} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, plain, func(w *world) {
 				database := func(s *api.ServiceSpec) {
-					s.Annotations.Labels = map[string]string{store.StackLabel: "shop"}
 					s.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
 					c.spec(s)
 				}

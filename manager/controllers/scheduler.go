@@ -26,7 +26,7 @@ func (*Scheduler) Name() string { return "place tasks" }
 func (*Scheduler) Kinds() []holdfast.Kind {
 	return []holdfast.Kind{
 		holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_CLUSTER,
-		holdfast.Kind_KIND_VOLUME,
+		holdfast.Kind_KIND_VOLUME, holdfast.Kind_KIND_LOCAL_VOLUME,
 	}
 }
 

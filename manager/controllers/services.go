@@ -39,6 +39,8 @@ type Services struct {
 	backlog  backlog
 	detached detached
 	nodes    *nodecache.Cache
+
+	unrecorded []string // see recordVolumes
 }
 
 // Name implements leader.Task.
@@ -99,6 +101,7 @@ func (s *Services) reconcile(tx store.ReadTx, now time.Time, distrusted bool) er
 		in.HistoryLimit, in.LeaderSince, in.ClockDistrusted, in.Confirmed = history, s.since, distrusted, s.Confirmed
 		result := reconcile.Service(in)
 		s.agenda.reconciled(id, in, result)
+		s.unrecorded = append(s.unrecorded, v.unrecorded(in.Service, in.Tasks)...)
 		p = &plan{Result: result, id: id, view: v, service: in.Service, large: len(result.Slots) > largePlan}
 		return p, 1 + len(in.Tasks) + len(result.Slots)
 	}
@@ -148,6 +151,12 @@ func (s *Services) planAgenda(tx store.ReadTx, planFor planner) {
 
 // write writes a share of each plan, and forgets those that are done.
 func (s *Services) write(ctx context.Context) error {
+	unrecorded := s.unrecorded
+	s.unrecorded = nil
+	if err := recordVolumes(ctx, s.Store, unrecorded); err != nil {
+		return err
+	}
+
 	ids := slices.Sorted(maps.Keys(s.plans))
 	var steps []step
 	for _, id := range ids {

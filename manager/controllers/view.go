@@ -9,10 +9,12 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
 	"holdfast/manager/internal/nodes/nodecache"
+	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -24,6 +26,7 @@ type view struct {
 	placement.Managers
 	tx      store.ReadTx
 	balance *placement.Balance
+	*copies.Guard
 	decoded *nodecache.Cache // may be nil
 
 	nodes        map[string]*api.Node
@@ -34,7 +37,7 @@ type view struct {
 func newView(tx store.ReadTx) (*view, error) {
 	managers, err := placement.ManagersOf(tx)
 	return &view{
-		Managers: managers, tx: tx, balance: placement.NewBalance(tx),
+		Managers: managers, tx: tx, balance: placement.NewBalance(tx), Guard: copies.NewGuard(tx),
 		nodes: map[string]*api.Node{}, dependencies: map[string]reconcile.Unmet{},
 	}, err
 }
@@ -50,7 +53,6 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 		if in.Service.Spec.NodeLoss.GetWait() {
 			in.Namesakes = v.namesakes(in.Service)
 		}
-		in.Namesakes = append(in.Namesakes, v.formerUsers(in.Service, in.Tasks)...)
 	}
 	return in
 }
@@ -62,19 +64,18 @@ func (v *view) namesakes(s *api.Service) []*api.Task {
 	})
 }
 
-// formerUsers returns the tasks of removed services of the stack that had the local volumes of a service, as before it was renamed. Its
-// slots go to their nodes, and must not start while they still write there.
-func (v *view) formerUsers(s *api.Service, own []*api.Task) []*api.Task {
-	stack := s.Spec.Annotations.Labels[store.StackLabel]
-	// Once a task runs, the wait is over, and the tasks of the whole stack need not be read.
-	if stack == "" || !localdata.HasHomes(&s.Spec) || slices.ContainsFunc(own, task.Running) {
+// unrecorded returns the IDs of the tasks of a service whose volumes lack a record.
+func (v *view) unrecorded(s *api.Service, tasks []*api.Task) (ids []string) {
+	if s == nil || len(localdata.Kept(&s.Spec, &s.Spec.Task)) == 0 || !copies.AreRecorded(v.tx) || copies.IsFull(v.tx) {
 		return nil
 	}
-	volumes := localdata.Heritable(&s.Spec.Task)
-	return slices.DeleteFunc(find(v.tx, store.Tasks, store.ByNamePrefix(stack+"_")), func(t *api.Task) bool {
-		isRemoved := store.Services.Version(v.tx, t.ServiceID) == 0
-		return !isRemoved || t.ServiceAnnotations.Labels[store.StackLabel] != stack || localdata.InCommon(&t.Spec, volumes) == 0
-	})
+	for _, t := range tasks {
+		isHoused := task.OnNode(t) && task.Wanted(t) && v.Node(t.NodeID) != nil && !servicelabel.IsEphemeral(v.Node(t.NodeID))
+		if isHoused && copies.Lacks(v.tx, s, t, t.NodeID) {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
 }
 
 // unmet returns what the tasks of a service must wait for. The reason is that of the first dependency which is not met.

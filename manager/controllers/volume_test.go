@@ -1,7 +1,6 @@
 package controllers_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,8 +12,6 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
-	"holdfast/manager/rules"
-	"holdfast/manager/state/store"
 )
 
 // withVolume runs a test with tasks of web that have a volume on node a. Node b is empty.
@@ -35,25 +32,6 @@ func (w *world) explain() string {
 	tasks := w.tasks("web")
 	task.Sort(tasks)
 	return strings.Join(progress.Explain(w.web(), tasks, nil), "; ")
-}
-
-func TestSlotLeavesANodeWhereItKeepsFailing(t *testing.T) {
-	for name, c := range map[string]struct {
-		spec func(*api.ServiceSpec)
-		want string
-	}{"a volume": {plain, "1@b:app:1"}, "sticky": {sticky, ""}} {
-		t.Run(name, func(t *testing.T) {
-			withVolume(t, 1, c.spec, func(w *world) {
-				w.rejects["a"] = true
-				w.crash("web", 1)
-				w.pass(10 * time.Minute)
-				w.want("after many failures", "web", c.want)
-				if left := strings.Contains(w.explain(), "task 1 has left the volume data on node a"); left != (c.want != "") {
-					t.Errorf("why: %s", w.explain())
-				}
-			})
-		})
-	}
 }
 
 // The new version would work on an empty volume.
@@ -84,20 +62,6 @@ func TestFailingUpdateNeverLeavesItsData(t *testing.T) {
 	}
 }
 
-func TestHomeMovesOnlyWithAStableTask(t *testing.T) {
-	for ran, want := range map[time.Duration]string{20 * time.Second: "1@a:app:2", 2 * time.Minute: "1@b:app:2"} {
-		t.Run(ran.String(), func(t *testing.T) {
-			withVolume(t, 1, plain, func(w *world) {
-				w.node("a", availability(api.NodeSpec_DRAIN))
-				w.pass(ran)
-				w.node("a", availability(api.NodeSpec_ACTIVE))
-				w.deployWeb(image("app:2"))
-				w.want("after an update", "web", want)
-			})
-		})
-	}
-}
-
 func TestStartFirstPushesNoSlotFromItsHome(t *testing.T) {
 	for name, limit := range map[string]func(*api.ServiceSpec){
 		"tasks per node": func(s *api.ServiceSpec) { s.Task.Placement = &api.Placement{MaxReplicas: 1} },
@@ -117,7 +81,7 @@ func TestStartFirstPushesNoSlotFromItsHome(t *testing.T) {
 	}
 }
 
-func TestSlotsThatShareAVolumeAreSpreadOnRequest(t *testing.T) {
+func TestSlotsWithDataAreNeverSpread(t *testing.T) {
 	ownVolumes := func(s *api.ServiceSpec) { s.Task.GetContainer().Mounts[0].Source = "data-{{.Task.Slot}}" }
 	requests := map[string]func(*world){
 		"force": func(w *world) { w.deployWeb(func(s *api.ServiceSpec) { s.Task.ForceUpdate++ }) },
@@ -135,65 +99,15 @@ func TestSlotsThatShareAVolumeAreSpreadOnRequest(t *testing.T) {
 				withVolume(t, 2, spec, func(w *world) {
 					request(w)
 					w.pass(5 * time.Minute)
-					want := "1@a:app:1 2@a:app:1"
-					if kind == "shared" && name != "automatic" {
-						want = "1@a:app:1 2@b:app:1"
-					}
-					w.want("afterwards", "web", want)
+					w.want("afterwards", "web", "1@a:app:1 2@a:app:1")
 				})
 			})
 		}
 	}
 }
 
-func TestHomePassesToTheSameMachine(t *testing.T) {
-	named := func(n *api.Node) { n.Description.Hostname = "a" }
-	fallSilent := func(w *world) {
-		w.node("a", func(n *api.Node) { n.Status.State, n.Status.Since = api.NodeStatus_DOWN, store.Timestamp(time.Now()) })
-		w.pass(time.Minute)
-	}
-	remove := func(w *world) {
-		w.update(func(tx *store.Tx) error {
-			_, err := rules.RemoveNode(tx, "a", true)
-			return err
-		})
-	}
-	for name, c := range map[string]struct {
-		happen func(*world)
-		want   []string // the nodes where the slot is to run
-	}{
-		"it joins again":          {func(w *world) { fallSilent(w); w.node("z", named) }, []string{"z"}},
-		"before it is missed":     {func(w *world) { w.node("z", named); w.pass(10 * time.Second); fallSilent(w) }, []string{"z"}},
-		"it was removed":          {func(w *world) { w.node("z", named); remove(w) }, []string{"z"}},
-		"a clone was there":       {func(w *world) { w.node("z", named); w.pass(time.Hour); fallSilent(w) }, []string{"a"}},
-		"two nodes have the name": {func(w *world) { w.node("y", named); w.node("z", named); fallSilent(w) }, []string{"a"}},
-		"it was scaled to 0": {func(w *world) {
-			w.deployWeb(replicas(0))
-			remove(w)
-			w.node("z", named)
-			w.deployWeb(replicas(1))
-		}, []string{"z"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withVolume(t, 1, sticky, func(w *world) {
-				c.happen(w)
-				w.pass(time.Minute)
-				var nodes []string
-				for _, one := range w.tasks("web") {
-					if task.Live(one) {
-						nodes = append(nodes, one.NodeID)
-					}
-				}
-				if !slices.Equal(nodes, c.want) || strings.Contains(w.explain(), "has left") {
-					t.Errorf("it is to run on %v, want %v; why: %s", nodes, c.want, w.explain())
-				}
-			})
-		})
-	}
-}
-
 func TestWaitingForADrainedHomeIsNoLackOfProgress(t *testing.T) {
-	withVolume(t, 1, sticky, func(w *world) {
+	withVolume(t, 1, plain, func(w *world) {
 		w.node("a", availability(api.NodeSpec_DRAIN))
 		w.deployWeb(image("app:2"), func(s *api.ServiceSpec) { s.Update.ProgressDeadline = types.DurationProto(time.Minute) })
 		w.pass(10 * time.Minute)

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/reconcile"
+	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/leader"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -42,8 +44,9 @@ func writeBatch(ctx context.Context, s Store, steps []step) error {
 		if err != nil {
 			return err
 		}
+		guard := copies.NewGuard(tx)
 		for _, s := range valid {
-			if err := s.apply(tx); err != nil {
+			if err := s.apply(tx, guard); err != nil {
 				return err
 			}
 		}
@@ -53,16 +56,47 @@ func writeBatch(ctx context.Context, s Store, steps []step) error {
 }
 
 // apply makes the changes of a step.
-func (s step) apply(tx *store.Tx) error {
+func (s step) apply(tx *store.Tx, guard *copies.Guard) error {
 	if s.service != nil {
 		return s.plan.writeService(tx, *s.service)
 	}
-	for _, c := range s.slot.Tasks {
+	// The plan has asked a guard, too. But it has not seen what other plans start.
+	hasRival := func(c reconcile.TaskChange) bool { return starts(c) && guard.Admit(c.New) != "" }
+	if slices.ContainsFunc(s.slot.Tasks, hasRival) {
+		s.plan.again = true
+		return nil
+	}
+	return writeTasks(tx, s.slot)
+}
+
+// starts reports whether a change tells an engine to start a task that it has prepared.
+func starts(c reconcile.TaskChange) bool {
+	return c.Old != nil && c.New != nil && task.Assigned(c.Old) && task.Held(c.Old) && task.Live(c.New) && !task.Held(c.New)
+}
+
+func writeTasks(tx *store.Tx, change reconcile.SlotChange) error {
+	for _, c := range change.Tasks {
 		if err := writeTask(tx, c); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// recordVolumes records the volumes of tasks that were not recorded at their assignment, as after a takeover, or after a cache has become
+// data.
+func recordVolumes(ctx context.Context, s Store, taskIDs []string) error {
+	return writeInParts(ctx, s, taskIDs, func(tx *store.Tx, part []string) error {
+		for _, id := range part {
+			t := store.Tasks.Get(tx, id)
+			if service := store.Services.Get(tx, t.GetServiceID()); service != nil && task.Live(t) {
+				if err := copies.Record(tx, service, t); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
 }
 
 func writeTask(tx *store.Tx, c reconcile.TaskChange) error {

@@ -111,7 +111,7 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 	}
 	n := old.Copy()
 	setState(tx, n, api.NodeStatus_READY, "")
-	n.Status.Awaited, n.Status.Unheard = false, false
+	n.Status.Awaited = false
 	n.Status.HeartbeatPeriod = r.Period
 	if r.Description != nil {
 		n.Description, n.Status.Addr = r.Description, r.Addr

@@ -6,7 +6,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/leader"
@@ -27,8 +26,12 @@ func objectFamilies() []family {
 		perService("holdfast_service_update_state", "Always 1. The label has the state of a service's last update.", updateState, "state"),
 		perService("holdfast_service_restarts", "Highest number of restarts among the slots of a service that have failed recently.",
 			func(h *serviceHealth, emit emit) { emit(float64(h.restarts)) }),
-		perService("holdfast_service_slots_without_data", "Number of a service's slots that have left their data on another node.",
-			func(h *serviceHealth, emit emit) { emit(float64(len(localdata.Slots(localdata.Left(h.Service))))) }),
+		perService("holdfast_service_slots_waiting_for_data", "Number of a service's slots that wait for the node with their data.",
+			func(h *serviceHealth, emit emit) {
+				for node, slots := range h.awaited {
+					emit(float64(slots), node)
+				}
+			}, "node"),
 		perService("holdfast_service_rollback_timestamp_seconds", "When a service's last update was rolled back automatically, or 0.",
 			func(h *serviceHealth, emit emit) { emit(float64(rolledBackAt(h.Service).GetSeconds())) }),
 

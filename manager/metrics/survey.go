@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
@@ -30,7 +31,8 @@ type serviceHealth struct {
 	replicas progress.Replicas
 	state    servicestate.State
 	restarts uint64
-	tasks    int // the number of stored tasks, including the history
+	awaited  map[string]int // the number of slots that wait for their data, by the name of the node that has it
+	tasks    int            // the number of stored tasks, including the history
 }
 
 // survey finds the state of all services in one view of the store.
@@ -167,11 +169,24 @@ func (s *survey) refine(all []*serviceHealth) (estimated int, err error) {
 		}
 		task.Sort(tasks)
 		h.replicas, h.state = progress.ReplicasOf(h.Service, slices.Values(tasks), s.nodes), servicestate.Of(h.Service, tasks, s.nodes, s.now)
+		h.awaited = s.awaited(tasks)
 		for _, t := range tasks {
 			h.restarts = max(h.restarts, s.restarts(t))
 		}
 	}
 	return estimated, nil
+}
+
+// awaited returns the value for serviceHealth.awaited. A slot does not count while an older task serves in it.
+func (s *survey) awaited(tasks []*api.Task) map[string]int {
+	found := map[string]int{}
+	serves := func(t *api.Task) bool { return task.Wanted(t) && task.Up(t, s.nodes[t.NodeID]) }
+	for slot := range progress.Slots(tasks) {
+		if i := slices.IndexFunc(slot, localdata.Waits); i >= 0 && !slices.ContainsFunc(slot, serves) {
+			found[localdata.NodeName(localdata.HomeOf(slot[i]))]++
+		}
+	}
+	return found
 }
 
 // restarts returns the number of restarts of a task's slot, if the task replaces one that has failed recently, and otherwise 0. The number

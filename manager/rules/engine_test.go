@@ -73,12 +73,12 @@ func TestOnlyADrainEndsTheWaitForANode(t *testing.T) {
 		api.NodeSpec_PAUSE: api.NodeStatus_UNKNOWN, api.NodeSpec_DRAIN: api.NodeStatus_DOWN,
 	} {
 		w := newWorld(t)
-		n := w.storeNode(&api.Node{Status: api.NodeStatus{State: api.NodeStatus_UNKNOWN, Awaited: true, Unheard: true}})
+		n := w.storeNode(&api.Node{Status: api.NodeStatus{State: api.NodeStatus_UNKNOWN, Awaited: true}})
 		w.must(func(tx *store.Tx) (err error) {
 			n, err = rules.UpdateNode(tx, n.ID, &n.Meta.Version, &api.NodeSpec{Availability: availability})
 			return err
 		})
-		if waits := want == api.NodeStatus_UNKNOWN; n.Status.State != want || n.Status.Awaited != waits || n.Status.Unheard != waits {
+		if waits := want == api.NodeStatus_UNKNOWN; n.Status.State != want || n.Status.Awaited != waits {
 			t.Errorf("%v: the status is %v", availability, &n.Status)
 		}
 	}

@@ -94,7 +94,6 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	next.Status.Since, next.Status.HeartbeatPeriod = old.Status.Since, old.Status.HeartbeatPeriod
 	isDrained := n.Spec.Availability == api.NodeSpec_DRAIN
 	next.Status.Awaited = old.Status.Awaited && !isDrained // a drain is how the operator gives up on the node
-	next.Status.Unheard = old.Status.Unheard && !isDrained
 	if kinds.IsHeld(old) && isDrained {
 		next.Status.State, next.Status.Message = api.NodeStatus_DOWN, "has not connected since the takeover"
 	}

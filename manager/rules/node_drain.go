@@ -23,7 +23,7 @@ func checkDrain(tx *store.Tx, old, spec *api.NodeSpec) error {
 		}
 		return nil
 	}
-	if limited := spec.Drain.GetDeadline() != nil || spec.Drain.GetEvict(); !limited {
+	if limited := spec.Drain.GetDeadline() != nil || spec.Drain.GetEvict() || spec.Drain.GetStopBoundTasks(); !limited {
 		return nil
 	}
 	if store.Verbatim(tx) {

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"holdfast/api"
-	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
@@ -32,18 +31,4 @@ func Refound(old *api.Cluster, incarnation uint64, how api.Refounding) (*api.Clu
 	c.RootCA, c.ClientCertificates, c.NetworkBootstrapKeys = authority, nil, nil
 	c.Refounding = &api.Refounding{At: how.At, Trial: true}
 	return c, clusterkeys.RenewEngineKeys(c, now)
-}
-
-// NodesAfterRestore returns the nodes that change when a new incarnation begins. Their engines may run on without finding the new manager,
-// so their silence is no reason to start a slot on an empty volume.
-func NodesAfterRestore(tx store.ReadTx) (unheard []*api.Node, _ error) {
-	nodes, err := store.Nodes.FindAll(tx, store.All())
-	for _, n := range nodes {
-		if kinds.IsWorker(n) && n.Spec.Availability != api.NodeSpec_DRAIN {
-			n = n.Copy()
-			n.Status.Unheard = true
-			unheard = append(unheard, n)
-		}
-	}
-	return unheard, err
 }

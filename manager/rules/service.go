@@ -32,26 +32,21 @@ func CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
 
 // CreateService creates a service with a spec from this source, for a deployment.
 func (from Source) CreateService(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
-	return from.CreateServiceAfter(tx, spec, nil)
-}
-
-// CreateServiceAfter is CreateService for a deployment, which has removed services with these homes and has not written its release yet.
-func (from Source) CreateServiceAfter(tx *store.Tx, spec *api.ServiceSpec, removed []*api.ServiceHomes) (*api.Service, error) {
 	if spec == nil {
 		return nil, errcode.Empty.At("spec").On(store.Services.Noun(), "")
 	}
-	return from.create(tx, api.Service{Spec: *spec}, removed)
+	return from.create(tx, api.Service{Spec: *spec})
 }
 
 func (from Source) createService(tx *store.Tx, given *api.Service) (*api.Service, error) {
-	s, err := from.create(tx, *given, nil)
+	s, err := from.create(tx, *given)
 	if err != nil {
 		return nil, err
 	}
 	return s, from.guardDependents(tx, nil, s)
 }
 
-func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHomes) (*api.Service, error) {
+func (from Source) create(tx *store.Tx, s api.Service) (*api.Service, error) {
 	if err := from.admit(tx, nil, &s.Spec); err != nil {
 		return nil, err
 	}
@@ -69,17 +64,11 @@ func (from Source) create(tx *store.Tx, s api.Service, removed []*api.ServiceHom
 		before.VersionRecords = s.VersionRecords
 	}
 	keepRecords(before, &s)
-	findHomes(tx, &s, removed)
 	from.keepSuspension(tx, nil, &s)
 	if err := checkServiceFormat(tx, &s); err != nil {
 		return nil, err
 	}
 	createRuns(tx, &s)
-	if rollsStackBack := from == Earlier && s.ID == ""; !rollsStackBack {
-		if err := checkNoOneOffWrites(tx, nil, &s); err != nil {
-			return nil, err
-		}
-	}
 	versionrecord.OpenVerdict(tx, nil, &s)
 	if err := allocate(tx, &s); err != nil {
 		return nil, err
@@ -117,9 +106,6 @@ func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 // RemoveService removes a service. Its tasks stay: the controllers that created them must remove them.
 func RemoveService(tx *store.Tx, id string) (*api.Service, error) {
 	s, err := get(tx, store.Services, id)
-	if err == nil {
-		err = leaveHomes(tx, s)
-	}
 	if err == nil {
 		err = Edited.guardDependents(tx, s, nil)
 	}

@@ -57,9 +57,6 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	}
 	again := *s
 	jobrun.Begin(&again, nil, tx.Now())
-	if err := checkNoOneOffWrites(tx, s, &again); err != nil {
-		return nil, err
-	}
 	return storeService(tx, s, &again)
 }
 

@@ -63,11 +63,6 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	} else if !changed && s.UpdateStatus == old.UpdateStatus {
 		return old, nil
 	}
-	if from != Earlier { // nothing may stand in the way of a rollback
-		if err := checkNoOneOffWrites(tx, old, &s); err != nil {
-			return old, err
-		}
-	}
 	return save(tx, old, &s)
 }
 
@@ -173,6 +168,11 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 	if from != Earlier && mixesEndpointModes(&old.Spec, &s.Spec) {
 		return false, errkind.Field("spec.endpoint.mode", "cannot be changed with canaries, because engines cannot mix endpoint modes").
 			On(store.Services.Noun(), old.Spec.Annotations.Name).WithHint("make this change with --update-canary 0")
+	}
+	if from != Earlier { // nothing may stand in the way of a rollback, whose slots then wait
+		if err := checkHomesStay(tx, old, &s.Spec); err != nil {
+			return false, err
+		}
 	}
 	if from != Earlier && changesOnlyOldNetworks(&old.Spec, &s.Spec) {
 		s.Spec.Task.ForceUpdate++
@@ -289,9 +289,6 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		if err = errkind.Naming(checkChangedSpec(tx, old, &s.Spec), store.Services.Noun(), old.Spec.Annotations.Name); err == nil {
 			err = allocate(tx, &s)
 		}
-	}
-	if rollsBack := !s.SpecVersion.Equal(old.SpecVersion) && s.Spec.Equal(old.PreviousSpec); err == nil && !rollsBack {
-		err = checkNoOneOffWrites(tx, old, &s)
 	}
 	if err != nil {
 		return nil, err

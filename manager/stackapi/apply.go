@@ -45,13 +45,12 @@ type deployment struct {
 
 	// The changes so far.
 	changes []*holdfast.StackChange
-	renamed map[string]renamed  // secrets and configs that gave their name to another one, by ID
-	updates []objectUpdate      // for a reply that has the fields
-	gone    []*api.Service      // the services that were removed
-	homes   []*api.ServiceHomes // of those services
-	written int                 // number of objects that the transaction changes
-	bytes   int                 // size of the objects that it creates and updates
-	release uint64              // number of the release that is deployed at the end
+	renamed map[string]renamed // secrets and configs that gave their name to another one, by ID
+	updates []objectUpdate     // for a reply that has the fields
+	gone    []*api.Service     // the services that were removed
+	written int                // number of objects that the transaction changes
+	bytes   int                // size of the objects that it creates and updates
+	release uint64             // number of the release that is deployed at the end
 }
 
 // ref identifies an object that a service may refer to.
@@ -179,12 +178,9 @@ func (d *deployment) applyResolved(waiting []item[api.ServiceSpec], source rules
 	return nil
 }
 
-// servicesFrom describes services with specs from a source. New ones inherit the homes of those that the deployment has removed.
+// servicesFrom describes services with specs from a source.
 func (d *deployment) servicesFrom(source rules.Source) kind[*api.Service, api.ServiceSpec] {
 	k := servicesFrom(source)
-	k.create = func(tx *store.Tx, spec *api.ServiceSpec) (*api.Service, error) {
-		return source.CreateServiceAfter(tx, spec, d.homes)
-	}
 	if source != rules.Earlier {
 		return k
 	}
@@ -284,7 +280,7 @@ func (k kind[T, S]) removeObject(d *deployment, o T) error {
 		return err
 	}
 	if s, isService := any(o).(*api.Service); isService {
-		d.gone, d.homes = append(d.gone, s), append(d.homes, rules.HomesOf(d.tx, s))
+		d.gone = append(d.gone, s)
 	}
 	if _, err := k.remove(d.tx, o.GetID()); err != nil {
 		return within(err, "", k.table.Noun(), k.table.Name(o))

@@ -14,7 +14,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -137,7 +136,6 @@ func (d *deployment) dropReleases(p *plan, next *api.Release) (gone, kept releas
 	// A tool that scales often must not push the real releases out of the history.
 	if now := kept.deployed(); next.Undo.GetOnlyScales() && now.GetUndo().GetOnlyScales() {
 		gone, kept = releases{now}, kept[:len(kept)-1]
-		rules.KeepHomes(next, now.Homes...)
 	}
 	// Releases that do not fit into the transaction are removed by the next deployment.
 	old, kept := kept.surplus(min(len(kept)+1-p.maxHistory, store.MaxOperations-d.written-len(gone)))
@@ -177,7 +175,6 @@ func (d *deployment) createRelease(r *api.Release) error {
 	d.release = r.Number
 	record := r.Undo
 	r.Undo = nil
-	rules.KeepHomes(r, d.homes...)
 	if d.hasRoomFor(r, record) {
 		r.Undo = record
 	}

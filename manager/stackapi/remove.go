@@ -9,7 +9,6 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/errcode"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -61,7 +60,6 @@ func (d *deployment) removeAll(keepHistory bool) error {
 	if n := len(d.releases); n > 0 && keepHistory { // it is uninstalled already if services were added after the last removal
 		r := d.releases[n-1].Copy()
 		r.Uninstalled = true
-		rules.KeepHomes(r, d.homes...)
 		_, err := store.Releases.Update(d.tx, r)
 		return err
 	}

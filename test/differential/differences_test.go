@@ -109,23 +109,12 @@ func inHistory() []difference {
 			}
 			return attempts > 0 && (limit < 0 || limit > attempts+1), bounds{world.History: kept}
 		}},
-		{"history-goes-with-its-slot", explanation{
-			when:  "A service is scaled down.",
-			swarm: "Keeps the ended tasks of the removed slots.",
-			ours:  "Deletes the ended tasks of the removed slots.",
+		{"lost-task-goes-with-its-slot", explanation{
+			when:  "A service is scaled down while a node is down.",
+			swarm: "Keeps the task on that node in its history.",
+			ours:  "Deletes that task when it has stopped, like the other running tasks of the removed slots.",
 		}, func(c *situation) (bool, bounds) {
-			if !c.scalesDown() {
-				return false, nil
-			}
-			removed := int(c.before.spec.GetReplicated().Replicas - c.spec.GetReplicated().Replicas)
-			b := bounds{world.History: shorter(removed * c.createdSoFar())}
-			if c.historyLimit() > 0 {
-				b[world.History] = shorter(removed * c.historyLimit())
-			}
-			if c.losesNode() {
-				b[world.Tasks] = renamed("remove/running", "shutdown/running")
-			}
-			return true, b
+			return c.scalesDown() && c.losesNode(), bounds{world.Tasks: renamed("remove/running", "shutdown/running")}
 		}},
 	}
 }
@@ -144,7 +133,7 @@ func inNodeLoss() []difference {
 			return c.losesNode() && saved > 0, bounds{world.StartedAt: earlier(saved)}
 		}},
 		{"mass-outage", explanation{
-			when: "Most nodes go down at the same time. The difference applies to jobs, to services with volumes, and to services " +
+			when: "Most nodes go down at the same time. The difference applies to jobs, to services with caches, and to services " +
 				"that still run on a remaining node.",
 			swarm: "Moves all tasks of these nodes to the remaining nodes.",
 			ours: "Waits a minute before it moves the tasks, because the nodes may still be running and only the managers may have " +
@@ -227,21 +216,36 @@ func inMoves() []difference {
 		{"stays-with-its-volume", explanation{
 			when:  "A slot has a local named volume.",
 			swarm: "May move the slot away from its data.",
-			ours: "Prefers the node that has the data. A slot that had to move to another node later returns to its data. It does " +
-				"not return if it has run on the other node for [at least a minute](orchestration.md#data).",
+			ours:  "Runs the slot on [the node that has the data](orchestration.md#data), or waits for that node.",
 		}, func(c *situation) (bool, bounds) {
 			if !c.hasVolume() || c.before == nil {
 				return false, nil
 			}
-			// No slot leaves its node, and those that have left a node that was cut off return to it.
-			b := bounds{world.Strayed: is(c.before.ours[world.Strayed]), world.Spread: is(c.before.spreadAtEnd())}
-			if c.has("heal", "start") && c.before.losesNode() {
-				b = bounds{world.Strayed: is(c.before.before.ours[world.Strayed]), world.Spread: is(c.before.before.spreadAtEnd())}
+
+			b := bounds{world.Strayed: is("0"), world.Spread: is(c.before.spreadAtEnd())}
+			if n := c.onOneNode(); c.has("cut", "kill", "stop") || c.before.losesNode() {
+				b.and(fewerRuns(n)).and(bounds{
+					world.Containers: shorter(n), world.Tasks: reversed(added(n, "running/running")), world.History: shorter(n),
+				})
 			}
-			if away := number(c.before.ours[world.Strayed]); c.has("start") && c.before.has("kill") { // each needs a new container there
-				b.and(moreRuns(away)).and(bounds{world.EndedAt: longer(away), world.Available: less(away)})
+			if c.has("heal", "start") && c.before.losesNode() {
+				b[world.Spread] = is(c.before.before.spreadAtEnd())
+			}
+			if n := c.onOneNode(); c.has("start") && c.before.has("kill") { // each needs a new container there
+				b.and(moreRuns(n)).and(bounds{world.Available: less(n)})
 			}
 			return true, b
+		}},
+		{"only-writer-stops-first", explanation{
+			when:  "A start-first update replaces the only task that writes to a local volume.",
+			swarm: "Runs both tasks on the volume, or starts the new one on an empty volume.",
+			ours:  "[Stops the old task first](orchestration.md#one-writer).",
+		}, func(c *situation) (bool, bounds) {
+			wait := c.slots()*(c.stopTime()+c.startTime()+1) + c.monitor()
+			return c.hasVolume() && c.startsFirst() && c.updates(), bounds{
+				world.Copies: is("1"), world.Available: less(c.slots()),
+				world.StartedAt: later(wait), world.EndedAt: shifted(-wait, wait), world.UpdatedAt: shifted(-wait, wait),
+			}
 		}},
 	}
 }

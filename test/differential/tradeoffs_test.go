@@ -24,17 +24,13 @@ func tradeOffs() []tradeOff { return slices.Concat(forData(), forWorkingCopies()
 
 func forData() []tradeOff {
 	return []tradeOff{{
-		name: "stays-with-its-volume",
-		gain: "A slot keeps its data, where Swarm would start it on an empty volume.",
-		cost: "With start-first, both tasks write to the volume until the old one has stopped. If the new one cannot run beside the old " +
-			"one, the update fails. If both need a host port, the old one stops first.",
+		name: "only-writer-stops-first",
+		gain: "A slot keeps its data, and no second task writes to it.",
+		cost: "The slot is down while its new task starts, and stays down if that task fails.",
 		example: "image v2 boot=12s\ncreate web volume=data health-check update-order=start-first\nobserve 5s\n" +
 			"update web image=v2\nobserve 1m",
-		loses: []rule{endsHealthy, endsUpdated, servesAsLong, sharesNoLonger},
-		applies: func(c contest) bool {
-			swarmHasStrayed := c.soFar(func(c contest) bool { return c.swarm.Strayed > 0 })
-			return c.hasVolume() && c.startsFirst() && (swarmHasStrayed || c.hasHostPort())
-		},
+		loses:   []rule{endsHealthy, endsUpdated, servesAsLong},
+		applies: func(c contest) bool { return c.hasVolume() && c.startsFirst() && c.soFar(contest.updates) },
 	}}
 }
 
@@ -72,11 +68,11 @@ func forWorkingCopies() []tradeOff {
 		{
 			name: "start-first-keeps-the-old-task",
 			gain: "An old task serves until a new one is healthy, where Swarm gives it up after a failure.",
-			cost: "Each attempt shares the old task's volume. The slot keeps the old version if the new task needs the old one to stop, " +
-				"or if the restart condition `none` allows no second attempt.",
+			cost: "The slot keeps the old version if the new task needs the old one to stop, or if the restart condition `none` allows no " +
+				"second attempt.",
 			example: "image v2 fails-once\ncreate web health-check restart-condition=none update-order=start-first " +
 				"update-failure-action=continue\nobserve 10s\nupdate web image=v2\nobserve 1m",
-			loses: []rule{endsUpdated, sharesNoLonger},
+			loses: []rule{endsUpdated},
 			applies: func(c contest) bool {
 				keptOldTask := c.soFar(func(c contest) bool { return c.updates() && c.ours.HealthyTasks() > c.ours.Healthy[c.imageName()] })
 				continues := c.spec.Update.GetFailureAction() == api.UpdateConfig_CONTINUE

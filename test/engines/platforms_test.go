@@ -12,7 +12,7 @@ import (
 
 // platformGuide has the code blocks of docs/swarm/platforms.md.
 type platformGuide struct {
-	cluster, dokploy, capRover, takeOver, asService, sticky, token, startProxy, connectProxy string
+	cluster, dokploy, capRover, takeOver, asService, token, startProxy, connectProxy string
 }
 
 // platformSite is a machine on which both platforms are installed, by scripts that stand in for their installers.
@@ -34,7 +34,7 @@ func newPlatformSite(t *testing.T) *platformSite {
 	p := &platformSite{layout: newLayout(t, 1, 0), scripts: scripts}
 	p.first = p.managers[0]
 	g, examples := &p.guide, examplesOf(t, "../../docs/swarm/platforms.md")
-	blocks := []*string{&g.cluster, &g.dokploy, &g.capRover, &g.takeOver, &g.asService, &g.sticky, &g.token, &g.startProxy, &g.connectProxy}
+	blocks := []*string{&g.cluster, &g.dokploy, &g.capRover, &g.takeOver, &g.asService, &g.token, &g.startProxy, &g.connectProxy}
 	if len(examples) != len(blocks) {
 		t.Fatalf("the guide has %d code blocks, and the tests run %d", len(examples), len(blocks))
 	}
@@ -64,7 +64,7 @@ func (p *platformSite) addVotingManager() {
 	p.t.Helper()
 	before := p.first.containers()
 	p.managers = append(p.managers, p.newHost())
-	p.addManagers(p.first.run(p.guide.sticky + p.guide.token))
+	p.addManagers(p.first.run(p.guide.token))
 	p.first.prints("ctl member ls | grep -c voter", "2")
 	if p.allReady(); p.first.containers() != before {
 		p.t.Errorf("the containers were\n%s\nand now are\n%s", before, p.first.containers())

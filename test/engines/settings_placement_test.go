@@ -122,7 +122,7 @@ func nodeSettings() []settingGroup {
 				node := x.settled()[0].engine.hostname()
 				x.ctl("node", "update", "--availability", "drain", node)
 				if x.changed {
-					x.fails("the slot is sticky, and is waiting for node " + node)
+					x.fails("its data is on node " + node)
 				} else {
 					x.eventually(func() { x.want("tasks", len(x.tasks(anyTask)) > 2, true) })
 					x.settle()

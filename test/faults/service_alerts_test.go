@@ -83,7 +83,8 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 	t.Helper()
 	w, _ := runWorker(t, c, "127.1.0.1")
 	lost, stop := runWorker(t, c, "127.1.0.2")
-	leaveData(t, c, w, lost)
+	must(t, c, "service", "create", "--name", "db", "--update-monitor", "1ms", "--mount", "src=data,dst=/data",
+		"--constraint", "node.id=="+lost.ID, "app:1")
 	stop()
 	if _, err := workers.Join(t.Context(), c.Leader().Remote, workerToken(t, c), "127.1.0.3"); err != nil { // it never connects
 		t.Fatal(err)
@@ -96,7 +97,7 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 	create("paused", "--restart-condition", "none", "app:1")
 	create("undone", "--update-failure-action", "rollback", "app:1")
 	testcluster.Wait(t, "the tasks before the updates", func(context.Context) error {
-		if n := w.Containers(api.TaskState_RUNNING); n != 4 {
+		if n := w.Containers(api.TaskState_RUNNING); n != 3 {
 			return fmt.Errorf("%d are running", n)
 		}
 		return nil
@@ -115,7 +116,7 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 		{"ServiceDown", "crashes"},
 		{"ServiceDegraded", "half"},
 		{"ServiceCrashLooping", "crashes"},
-		{"ServiceLeftItsData", "db"},
+		{"ServiceDown", "db"},
 		{"UpdateFailed", "paused"},
 		{"UpdateRolledBack", "undone"},
 		{"JobFailed", "broken"},
@@ -124,15 +125,7 @@ func causeServiceFaults(t *testing.T, c *testcluster.Cluster) (alerts []string) 
 		alerts = append(alerts, fmt.Sprintf(`{alertname="Holdfast%s",service=%q}`, a[0], a[1]))
 	}
 	return append(alerts, `{alertname="HoldfastNodeDown",node="127.1.0.2"}`, `{alertname="HoldfastVolumeFailing"}`,
-		`{alertname="HoldfastUnlockKeyPending"}`)
-}
-
-// leaveData moves a service with a local volume from one worker to another.
-func leaveData(t *testing.T, c *testcluster.Cluster, to, from *workers.Worker) {
-	t.Helper()
-	must(t, c, "service", "create", "--name", "db", "--update-monitor", "1ms", "--mount", "src=data,dst=/data",
-		"--constraint", "node.id!="+to.ID, "app:1")
-	must(t, c, "service", "update", "--constraint-rm", "node.id!="+to.ID, "--constraint-add", "node.id!="+from.ID, "db")
+		`{alertname="HoldfastUnlockKeyPending"}`, `{alertname="HoldfastServiceWaitsForData",node="127.1.0.2",service="db"}`)
 }
 
 func workerToken(t *testing.T, c *testcluster.Cluster) string {

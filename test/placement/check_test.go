@@ -66,7 +66,9 @@ func place(t *api.Task) string {
 func grows(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old := store.Tasks.Get(before, t.ID)
-		if old != nil && (t.DesiredState < old.DesiredState || t.Status.State < old.Status.State || old.NodeID != "" && t.NodeID != old.NodeID) {
+		// The scheduler may hold a task back as it assigns it. No engine has known that task before.
+		isHeldBack := old != nil && !task.Assigned(old) && task.Assigned(t) && wanted(old) && t.DesiredState == api.TaskState_READY
+		if old != nil && (t.DesiredState < old.DesiredState && !isHeldBack || t.Status.State < old.Status.State || old.NodeID != "" && t.NodeID != old.NodeID) {
 			return fmt.Sprintf("%s\nwas %s", describe(t), describe(old))
 		}
 	}
@@ -124,7 +126,7 @@ func count(before, after store.ReadTx) string {
 
 // overlaps reports whether a service starts a task before it stops the one that it replaces.
 func overlaps(s *api.Service) bool {
-	return s.Spec.Update.GetOrder() == api.UpdateConfig_START_FIRST && !s.Spec.NodeLoss.GetWait()
+	return s.Spec.Update.GetOrder() == api.UpdateConfig_START_FIRST && !s.Spec.NodeLoss.GetWait() && s.Spec.Annotations.Name != broker
 }
 
 // replaced yields the running tasks that end in this revision because their service has another spec.
@@ -135,7 +137,7 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			fits := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE &&
 				n.Spec.Annotations.Labels["avoid"] != "yes"
 			isStopped := old.GetDesiredState() == api.TaskState_RUNNING && t.DesiredState == api.TaskState_SHUTDOWN && task.Running(t)
-			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || goesHome(before, t) {
+			if s == nil || !fits || !isStopped || t.Spec.Equal(&s.Spec.Task) || isSentAway(after, t) {
 				continue
 			}
 
@@ -144,25 +146,6 @@ func replaced(before, after store.ReadTx) iter.Seq2[*api.Task, *api.Service] {
 			}
 		}
 	}
-}
-
-// goesHome reports whether a task has to stop because its slot returns to its data. That is no step of an update or of a drain.
-func goesHome(tx store.ReadTx, t *api.Task) bool { return yieldsToItsHome(tx, t) || isSentBack(tx, t) }
-
-// isSentBack reports whether a user has asked for a task to be stopped, so that its slot returns to earlier data.
-func isSentBack(tx store.ReadTx, t *api.Task) bool {
-	return slices.ContainsFunc(store.Services.Get(tx, t.ServiceID).GetLeftData(), func(d *api.LeftData) bool {
-		return d.Slot == t.Slot && d.Decision == api.LeftData_GO_BACK
-	})
-}
-
-// yieldsToItsHome reports whether a task has stood in for one that gets the slot back, because the node with the data has returned.
-func yieldsToItsHome(tx store.ReadTx, t *api.Task) bool {
-	return slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
-		isOlder := o.Meta.CreatedVersion.Index < t.Meta.CreatedVersion.Index
-		isWithTheData := o.NodeID != t.NodeID && o.NodeID == t.SlotState.GetHome()
-		return task.Current(o) && isOlder && isWithTheData && !isDown(store.Nodes.Get(tx, o.NodeID))
-	})
 }
 
 func startsFirst(before, after store.ReadTx) string {

@@ -1,8 +1,12 @@
 package placement
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,19 +16,15 @@ import (
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
-// Each local volume has content: a slot has data on every node where it has run for a while. These checks follow that content without the
-// homes that the reconciler stores.
-
-// writeTime is how long a task runs before its data counts. It is longer than the time after which a node becomes the home.
-const writeTime = 2 * time.Minute
+// Each local volume has content: a slot has data on the node where a container of it has started. These checks follow that content without
+// the homes and the records that the managers store.
 
 func TestLocalData(t *testing.T) { explore(t, runLocalData) }
 
-// runLocalData is run with only the service that has a local volume. In the other runs, it seldom lives long enough to leave data behind.
+// runLocalData is run with only the services that have local volumes. In the other runs, little happens to those.
 func runLocalData(t testing.TB, pick func(n int) int) (failed string) {
 	withVolume := func(*world) []*api.ServiceSpec {
 		return slices.DeleteFunc(delicateServices(), func(s *api.ServiceSpec) bool { return !task.HasLocalVolume(&s.Task) })
@@ -32,153 +32,119 @@ func runLocalData(t testing.TB, pick func(n int) int) (failed string) {
 	return runWith(t, steps, pick, withVolume, (*world).happen)
 }
 
-// serving returns the tasks that do the work of slots with local data.
-func (w *world) serving() (all []*api.Task) {
-	tx := w.store.Root()
-	for _, s := range w.services() {
-		for _, t := range localdata.Newest(find(tx, store.ByServiceID(s.ID))) {
-			if localdata.HasHomes(&s.Spec) && task.Wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) {
-				all = append(all, t)
-			}
-		}
+// owner names the slot that some data belongs to. Local volumes outlive a service, but the files of a sticky one are forgotten with it.
+func owner(t *api.Task) string {
+	if task.HasLocalVolume(&t.Spec) {
+		return fmt.Sprint(t.ServiceAnnotations.Name, ".", t.Slot)
 	}
-	return all
+	return place(t)
 }
 
-// checkData checks that a task which does not see all data of its slot is reported, and that no older task has taken the slot back from
-// newer data. It must be called when the controllers are at rest.
-func (w *world) checkData() {
-	const mostRecords = 4
-	for _, t := range w.serving() {
-		s, slot := store.Services.Get(w.store.Root(), t.ServiceID), place(t)
-		left := slices.DeleteFunc(slices.Clone(s.LeftData), func(d *api.LeftData) bool { return d.Slot != t.Slot })
-		for _, node := range w.past.data[slot] {
-			isReported := slices.ContainsFunc(left, func(d *api.LeftData) bool { return d.NodeID == node })
-			if node != t.NodeID && !isReported && len(w.past.data[slot]) < mostRecords && len(left) < mostRecords {
-				w.fail("data: a task that does not see its slot's data is reported: it is on %s, and not with %s", node, describe(t))
-			}
-		}
-		if writer := w.past.writers[slot]; writer.GetMeta().CreatedVersion.Index > t.Meta.CreatedVersion.Index {
-			w.fail("data: newer data wins: %s\nhas taken the slot back from %s", describe(t), describe(writer))
-		}
+// checkData checks the two laws of data for a container that has just started.
+func (e *engine) checkData(t *api.Task) {
+	tx := e.store.Root()
+	s := store.Services.Get(tx, t.ServiceID)
+	if e.storage != nil || s == nil || !s.Spec.Sticky && !task.HasLocalVolume(&t.Spec) {
+		return
 	}
-}
 
-// write notes the data of the tasks that have run for long enough.
-func (w *world) write() {
-	for _, t := range w.serving() {
-		if slot := place(t); w.now.Sub(store.Time(t.RunningAt)) > writeTime {
-			w.past.writers[slot] = t
-			if !slices.Contains(w.past.data[slot], t.NodeID) {
-				w.past.data[slot] = append(w.past.data[slot], t.NodeID)
-			}
+	// An engine that has not heard yet that a task is to stop may start it after a user has given that data up.
+	if now := store.Tasks.Get(tx, t.ID); now != nil && wanted(now) {
+		if node := e.past.data[owner(t)]; node != "" && node != e.id {
+			e.fail("data: no task starts without data that its slot has: it is on %s, and not with %s", node, describe(t))
+		}
+		e.past.data[owner(t)] = e.id
+	}
+
+	for _, c := range e.containers {
+		isBeside := c.task.ID != t.ID && c.state == api.TaskState_RUNNING && !c.dead && c.task.ServiceAnnotations.Name == t.ServiceAnnotations.Name
+		// The slots of db share their volume, so its user has asked for several writers, but not for those of a removed service.
+		isUnasked := t.ServiceAnnotations.Name == broker && c.task.Slot == t.Slot || t.ServiceAnnotations.Name == "db" && c.task.ServiceID != s.ID
+		if isBeside && isUnasked {
+			e.fail("data: no volume gets a second writer that nobody asked for: %s\nstarts beside %s", describe(t), describe(c.task))
 		}
 	}
 }
 
-// chooseHome lets a user decide about the data that a service has left.
+// isSentAway reports whether a later task of a slot has another home. Only a user may cause that, as checkData checks. It is no step of an
+// update or of a drain.
+func isSentAway(tx store.ReadTx, t *api.Task) bool {
+	return t.SlotState.GetHome() != "" && slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool {
+		return o.Meta.CreatedVersion.Index > t.Meta.CreatedVersion.Index && o.SlotState.GetHome() != t.SlotState.GetHome()
+	})
+}
+
+// chooseHome lets a user move a slot of a service: back to an earlier copy, to some node, or to any.
 func (w *world) chooseHome(s *api.Service) {
-	d := s.LeftData[w.pick(len(s.LeftData))]
-	r := &holdfast.ChooseHomeRequest{ServiceID: s.ID, Slot: d.Slot}
-	if r.GoBack = w.pick(2) == 1; r.GoBack {
-		r.Node = d.NodeID
+	r := &holdfast.ChooseHomeRequest{ServiceID: s.ID, LeaveData: true}
+	switch w.pick(3) {
+	case 1:
+		r.GoBack = true
+	case 2:
+		r.Slot, r.Node = 1, w.engines[w.pick(len(w.engines))].id
 	}
-	_, err := (&controllers.Server{Store: w.store}).ChooseHome(context.Background(), r)
-	w.tracef("a user decides %v: %v", r, err)
-	if err != nil && !errkind.Is(err, errkind.Refused) {
-		w.fail("a decision is stored or refused: %v", err)
+	w.sendChoice(s, r)
+}
+
+func (w *world) sendChoice(s *api.Service, r *holdfast.ChooseHomeRequest) {
+	reply, err := (&controllers.Server{Store: w.store}).ChooseHome(context.Background(), r)
+	w.tracef("a user decides %v: %v, %v", r, reply, err)
+	if err != nil && !errkind.Is(err, errkind.Refused) && !errkind.Is(err, errkind.NotFound) {
+		w.fail("a decision is carried out or refused: %v", err)
 	}
-	if err == nil {
-		slot := place(&api.Task{ServiceID: s.ID, Slot: d.Slot})
-		delete(w.past.data, slot)
-		delete(w.past.writers, slot)
-		w.past.chosen[slot] = true
+
+	tx := w.store.Root()
+	for _, m := range reply.GetMoves() {
+		moved := &api.Task{ServiceID: s.ID, ServiceAnnotations: s.Spec.Annotations, Slot: m.Slot, Spec: s.Spec.Task}
+		delete(w.past.data, owner(moved))
+
+		// A shared volume also has the data of slots that only an earlier service with this name had.
+		for moved.Slot = 1; moved.Slot <= engines && s.Spec.Annotations.Name == "db"; moved.Slot++ {
+			isUnknown := !slices.ContainsFunc(localdata.Homes(s, find(tx, store.ByServiceID(s.ID))), func(h *api.SlotHome) bool {
+				return h.Slot == moved.Slot
+			})
+			if isUnknown && w.past.data[owner(moved)] == m.From {
+				delete(w.past.data, owner(moved))
+			}
+		}
 	}
 	w.byUser = true
 	w.check()
 	w.byUser = false
 }
 
-// restoreElsewhere restores the present state at an address that the home of a slot learns only much later. The slot must wait for it.
-func (w *world) restoreElsewhere() {
-	w.work(2 * writeTime)
-	serving := w.serving()
-	if len(serving) == 0 {
-		return
-	}
-	t := serving[0]
-	late := w.restoreWithout(t.NodeID)
-	w.work(2 * writeTime)
-	for _, other := range w.serving() {
-		if place(other) == place(t) && other.NodeID != t.NodeID {
-			w.fail("data: a slot waits for its home after a restore: %s\nhas replaced %s", describe(other), describe(t))
-		}
-	}
-	for _, e := range late {
-		e.connect()
-	}
-	w.work(writeTime)
-}
-
-// restoreWithout restores the present state. The engines connect again, except for that of one node. It is returned if it was connected.
-func (w *world) restoreWithout(nodeID string) (late []*engine) {
-	w.update("the cluster is restored, and "+nodeID+" does not find it", func(tx *store.Tx) error {
-		nodes, err := rules.NodesAfterRestore(tx)
-		for _, n := range nodes {
-			if err == nil {
-				_, err = store.Nodes.Update(tx, n)
-			}
-		}
-		return err
+// awaitsData reports whether a slot of a service has its data on a node that takes no tasks, or says that it needs a user's decision.
+func (w *world) awaitsData(s *api.Service) bool {
+	return slices.ContainsFunc(localdata.Newest(find(w.store.Root(), store.ByServiceID(s.ID))), func(t *api.Task) bool {
+		node := cmp.Or(w.past.data[owner(t)], t.SlotState.GetHome())
+		isInDoubt := task.Unplaced(t) && (strings.Contains(t.Status.Err, "each have a copy") || strings.Contains(t.Status.Err, "holding "))
+		return localdata.HasHomes(&s.Spec) && (node != "" && !w.takesTasks(node) || isInDoubt)
 	})
-	w.elect()
-	for _, e := range w.engines {
-		switch {
-		case e.connected && e.id == nodeID:
-			e.connected, late = false, append(late, e)
-		case e.connected:
-			e.connect()
-		}
-	}
-	return late
 }
 
-// loseHome lets the node of a slot with data fall silent for long, and then return.
-func (w *world) loseHome() {
-	serving := w.serving()
-	if len(serving) == 0 {
-		return
+// acceptLosses lets users go on without the data on nodes that take no tasks.
+func (w *world) acceptLosses() {
+	for _, s := range w.services() {
+		if !localdata.HasHomes(&s.Spec) {
+			continue
+		}
+		w.sendChoice(s, &holdfast.ChooseHomeRequest{ServiceID: s.ID, LeaveData: true})
 	}
-	i := slices.IndexFunc(w.engines, func(e *engine) bool { return e.id == serving[0].NodeID })
+	w.work(time.Minute)
+}
+
+// loseHome lets the node of a slot with data fall silent for long, while another leader takes over, as after a restore.
+func (w *world) loseHome() {
+	i := slices.IndexFunc(w.engines, func(e *engine) bool {
+		return e.connected && slices.Contains(slices.Collect(maps.Values(w.past.data)), e.id)
+	})
 	if i < 0 {
 		return
 	}
-	w.work(2 * writeTime)
 	w.tracef("%s is cut off for long", w.engines[i].id)
 	w.engines[i].connected = false
-	w.work(2 * writeTime)
-	w.restartAtNewHome(serving[0])
+	w.elect()
+	w.work(4 * time.Minute)
 	w.engines[i].connect()
-	w.work(writeTime)
-}
-
-// restartAtNewHome restores the cluster, and then lets the task crash that has replaced a lost one. Its slot must not wait for the lost
-// node, because it has newer data.
-func (w *world) restartAtNewHome(lost *api.Task) {
-	replaces := func(t *api.Task) bool { return place(t) == place(lost) && t.NodeID != lost.NodeID }
-	serving := w.serving()
-	i := slices.IndexFunc(serving, replaces)
-	if i < 0 || !w.shouldServe(store.Services.Get(w.store.Root(), lost.ServiceID), serving[i]) {
-		return
-	}
-	w.restoreWithout(lost.NodeID)
-	for _, e := range w.engines {
-		if c := e.containers[serving[i].ID]; c != nil {
-			c.state = api.TaskState_FAILED
-			e.tell(c.task.ID)
-		}
-	}
-	if w.work(writeTime); !slices.ContainsFunc(w.serving(), replaces) {
-		w.fail("data: a slot restarts at its new home after a restore: %s", describe(serving[i]))
-	}
+	w.work(2 * time.Minute)
 }

@@ -29,7 +29,9 @@
 //   - No task gets a port on which another service still answers. If a network was removed and created again with the same name, no task of
 //     the new network is placed on a node that still has the old one.
 //   - If a slot has had a running task before, it gets a running task again whenever a node is available. This does not apply to jobs, to
-//     services with --sticky, --replace-after or a limited restart policy, or to a spec that cannot run or still waits for a dependency.
+//     slots that wait for their data, to services with --replace-after or a limited restart policy, or to a spec that cannot run or still
+//     waits for a dependency.
+//   - No task starts without data that its slot has, and no local volume gets a second writer that nobody asked for.
 //   - Task states only move forward, and completed work is not repeated.
 //   - While the leader suspects that its clock is wrong, no task is marked as orphaned, and no scheduled run of a job begins.
 //

@@ -106,6 +106,7 @@ func (e *engine) work() {
 			e.storage.checkStart(e, c.task)
 		case c.state == api.TaskState_RUNNING:
 			e.started(c.task)
+			e.checkData(c.task)
 			if c.task.JobIteration != nil && task.RunsOnce(c.task) { // long enough to meet a drain or an outage, which must not repeat it
 				c.doneAt = e.now.Add(30 * time.Second)
 			}

@@ -103,7 +103,7 @@ func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 func (w *world) checkServed() {
 	tx := w.store.Root()
 	for _, s := range w.services() {
-		if servicespec.IsJob(&s.Spec) || s.Spec.Sticky || s.Spec.NodeLoss != nil {
+		if servicespec.IsJob(&s.Spec) || w.awaitsData(s) || s.Spec.NodeLoss != nil {
 			continue
 		}
 		tasks := find(tx, store.ByServiceID(s.ID))
@@ -111,7 +111,7 @@ func (w *world) checkServed() {
 		var idle *api.Task
 		running := 0
 		for slot := range progress.Slots(tasks) {
-			runs := func(t *api.Task) bool { return wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) && !w.breaks(t) }
+			runs := func(t *api.Task) bool { return wanted(t) && task.Up(t, store.Nodes.Get(tx, t.NodeID)) }
 			if slices.ContainsFunc(slot, runs) {
 				running++
 			} else if i := slices.IndexFunc(slot, task.Current); i >= 0 && w.shouldServe(s, slot[i]) && !slices.ContainsFunc(slot, w.isInGrace) {
@@ -144,19 +144,11 @@ func (w *world) shouldServe(s *api.Service, t *api.Task) bool {
 	return w.past.served[place(t)] && image == server && restarts && hasNode && !awaitsFirstStart && !awaitsPort
 }
 
-func (w *world) breaks(t *api.Task) bool {
-	return slices.ContainsFunc(w.engines, func(e *engine) bool { return e.id == t.NodeID && e.badDisk }) && task.HasLocalVolume(&t.Spec)
-}
-
-// breakDisk lets all tasks with a volume fail on one node for a while. They must run elsewhere, if there is another node.
+// breakDisk lets all tasks with a volume fail on one node for a while. They must stay with their data nevertheless.
 func (w *world) breakDisk(e *engine) {
-	if !slices.ContainsFunc(w.engines, func(o *engine) bool { return o != e && w.takesTasks(o.id) }) {
-		return
-	}
 	w.tracef("the disk of %s breaks", e.id)
 	e.badDisk = true
 	w.work(5 * time.Minute)
-	w.checkServed()
 	e.badDisk = false
 }
 

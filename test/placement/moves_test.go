@@ -60,12 +60,12 @@ func ends(before, after store.ReadTx, yield func(t *api.Task, s *api.Service, fo
 			old.DesiredState != api.TaskState_RUNNING || t.DesiredState != api.TaskState_SHUTDOWN || t.Status.State != api.TaskState_RUNNING {
 			continue
 		}
-		if isSentBack(before, t) {
-			continue
-		}
 		follows := slices.DeleteFunc(slices.Clone(tasks), func(o *api.Task) bool {
 			return place(o) != place(t) || o.Meta.CreatedVersion.Index <= t.Meta.CreatedVersion.Index
 		})
+		if isSentAway(after, t) {
+			continue
+		}
 		if wrong := yield(t, s, follows); wrong != "" {
 			return wrong
 		}
@@ -100,7 +100,7 @@ func (w *world) leavesLate(before, after store.ReadTx) string {
 				least = api.TaskState_RUNNING
 			}
 		}
-		if !leaves(after, t) || anotherHasRun(before, t) || goesHome(before, t) || store.Nodes.Get(after, t.NodeID).Spec.Drain.GetEvict() {
+		if !leaves(after, t) || anotherHasRun(before, t) || isSentAway(after, t) || store.Nodes.Get(after, t.NodeID).Spec.Drain.GetEvict() {
 			return ""
 		}
 		if !slices.ContainsFunc(follows, func(o *api.Task) bool { return o.Status.State >= least }) {
@@ -110,7 +110,7 @@ func (w *world) leavesLate(before, after store.ReadTx) string {
 		for _, o := range tasks {
 			// One that has not started is replaced at once. If no node takes its successor, the drain does not wait for that slot.
 			if leaves(after, o) && o.Status.State == api.TaskState_RUNNING && o.DesiredState == api.TaskState_SHUTDOWN &&
-				o.Spec.Equal(&s.Spec.Task) && !w.past.relieved[o.ID] && !goesHome(before, o) {
+				o.Spec.Equal(&s.Spec.Task) && !w.past.relieved[o.ID] && !isSentAway(after, o) {
 				empty[place(o)] = true
 			}
 		}

@@ -46,10 +46,9 @@ func mutants() []mutant {
 		never("what is done is done again", r+"restart.go", `condition == api.RestartPolicy_ON_FAILURE`),
 		never("a job without restarts runs twice", r+"restart.go", `s.isJob() && t.restartCondition() == api.RestartPolicy_NONE`),
 		always("an ended task stays desired", r+"edit.go", `e.spec.isJob() && task.Complete(t.Task)`),
-		always("the tasks of lost nodes stay", r+"outage.go", `o.spec.isGlobal() || sticks`),
+		always("the tasks of lost nodes stay", r+"outage.go", `o.spec.isGlobal() || o.homes.isAtHome(t)`),
 		always("start-first wins over never", r+"rollout.go", `!spec.exclusive()`),
 		always("an old task ends before the new one runs", r+"handover.go", `successor.runs() || successor.hasDoneItsWork()`),
-		always("a slot has no home", r+"home.go", `!t.hasRun()`),
 		always("a restart spreads a held update", r+"template.go", `!ts.rollout.withholdsSpec`),
 		never("scaling spreads a held update", r+"template.go", `ts.rollout.withholdsSpec && ts.rolledOut() != nil`),
 		never("an old task waits for a failed dependency", r+"start.go", `t.outdated || g.rollout.rollback || g.hasStarted()`),
@@ -68,7 +67,6 @@ func mutants() []mutant {
 		never("host ports are not compared", p+"filter.go", `taken[a.resource] > 0`),
 		never("reservations are not compared", p+"filter.go", `a.n > h.capacity[a.resource]-taken[a.resource]`),
 		always("a GPU is given twice", p+"resources.go", `h.held[u.resource] == 0`),
-		never("a sticky slot leaves its node", p+"plan.go", `g.sticky && h.isEngine()`),
 		always("tasks move to and fro", p+"balance.go", `bySpread(to, from) < 0`),
 
 		never("a task gets a node that still has a removed network", p+"filter.go", `h.clashes(d)`),
@@ -86,13 +84,10 @@ func mutants() []mutant {
 func localDataMutants() []mutant {
 	const r = "controllers/internal/reconcile/"
 	return []mutant{
-		never("a restore moves a slot from its data", "rules/refound.go", `kinds.IsWorker(n)`),
-		always("a slot waits for a home that it has left", r+"handover.go", `!hasMovedOn`),
-		never("a slot stays on a node where it fails", r+"home.go", `next.Crashes%crashesAtHome == 0`),
-		never("left data is not reported", r+"left_data.go", `localdata.Matters(&s.Spec)`),
-		always("left data is forgotten when the new node is the home", r+"left_data.go", `t.NodeID == data.id`),
-		never("the second copy of a slot that returns is not reported", r+"handover.go", `!incumbent.Moves`),
-		always("a node that returns hides newer data", r+"home.go", `!h.hasTheData(incumbent)`),
+		never("a task goes to any node", "controllers/internal/placement/queue.go", `t.Slot != 0`),
+		never("a new service does not find its copies", "internal/rules/copies/finder.go", `len(own) > 0`),
+		never("a successor joins the only writer", r+"writers.go", `task.IsPerSlot(m)`),
+		never("a task starts beside one of a removed service", "internal/rules/copies/guard.go", `t.ServiceID != ""`),
 	}
 }
 

@@ -3,7 +3,6 @@ package placement
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"holdfast/api"
@@ -14,17 +13,14 @@ import (
 type past struct {
 	released, stopped map[string]time.Time // when tasks were told to start, and to stop
 	down              map[string]time.Time // when nodes went down last
-	homes             map[string][]string  // by slot: the nodes that may count as its home
 	failures          map[string]failures  // by slot
 	starts            map[string]int       // by run of a job and slot
 	worked            map[string]bool      // by version of a service
 	served            map[string]bool      // by slot
 	portClaimed       map[string]bool      // by task: another service has asked for one of its ports
 
-	data     map[string][]string  // by slot: the nodes with data that no user has given up
-	writers  map[string]*api.Task // by slot: the last task whose data counts
-	chosen   map[string]bool      // by slot: a user has chosen its home
-	relieved map[string]bool      // by task: it was stopped in favor of another that ran, or of earlier data
+	data     map[string]string // by owner: the node with data that no user has given up
+	relieved map[string]bool   // by task: it was stopped in favor of another that ran
 }
 
 // failures are those of one slot with one version of its service.
@@ -36,8 +32,8 @@ type failures struct {
 func newPast() past {
 	return past{
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
-		homes: map[string][]string{}, failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
-		served: map[string]bool{}, data: map[string][]string{}, writers: map[string]*api.Task{}, chosen: map[string]bool{},
+		failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
+		served: map[string]bool{}, data: map[string]string{},
 		relieved: map[string]bool{}, portClaimed: map[string]bool{},
 	}
 }
@@ -62,7 +58,6 @@ func (w *world) remember(before, after store.ReadTx) {
 			w.past.down[e.id] = w.now
 		}
 	}
-	w.rememberHomes(before, after)
 	current := map[string]*api.Task{}
 	tasks := find(after, store.All())
 	for _, t := range tasks {
@@ -83,51 +78,17 @@ func (w *world) remember(before, after store.ReadTx) {
 		old := store.Tasks.Get(before, t.ID)
 		w.rememberTask(old, t, current[place(t)] == t)
 		if mayStart(old) && !mayStart(t) {
-			w.past.relieved[t.ID] = anotherHasRun(before, t) || goesHome(before, t)
+			w.past.relieved[t.ID] = anotherHasRun(before, t) || isSentAway(after, t)
 		}
 	}
-}
-
-// rememberHomes follows where slots have their data. A slot's first node is its home. Another one may become the home once a task has run
-// there for a minute, and must be after two.
-func (w *world) rememberHomes(before, after store.ReadTx) {
-	for _, t := range find(after, store.All()) {
-		old, slot := store.Tasks.Get(before, t.ID), place(t)
-		if old == nil && t.SlotState != nil && t.SlotState.Home == "" && w.maySpread(after, t) {
-			delete(w.past.homes, slot)
-		}
-		homes := w.past.homes[slot]
-		if t.RunningAt == nil || old == nil || !wanted(old) || isMovingOut(after, t) {
-			continue
-		}
-		isGone := func(id string) bool { return store.Nodes.Get(after, id) == nil }
-		ran, alone := w.now.Sub(store.Time(t.RunningAt)), len(find(after, store.BySlot(t.ServiceID, t.Slot))) == 1
-		switch {
-		case ran > 2*time.Minute && wanted(t) && alone && !isDown(store.Nodes.Get(after, t.NodeID)):
-			w.past.homes[slot] = []string{t.NodeID}
-		case slices.Contains(homes, t.NodeID):
-		case len(homes) == 0, ran >= time.Minute, slices.ContainsFunc(homes, isGone):
-			w.past.homes[slot] = append(homes, t.NodeID)
-		}
-	}
-}
-
-// isMovingOut reports whether rebalancing has given a task a successor. Its node does not become the home again while that one starts.
-func isMovingOut(tx store.ReadTx, t *api.Task) bool {
-	isSuccessor := func(o *api.Task) bool { return wanted(o) && o.Meta.CreatedVersion.Index > t.Meta.CreatedVersion.Index }
-	return t.Moves && slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), isSuccessor)
-}
-
-// maySpread reports whether a new task may leave its slot's volume, because a user has asked for that. The lowest slot never does.
-func (w *world) maySpread(tx store.ReadTx, t *api.Task) bool {
-	s := store.Services.Get(tx, t.ServiceID)
-	isMoving := slices.ContainsFunc(find(tx, store.BySlot(t.ServiceID, t.Slot)), func(o *api.Task) bool { return o.Moves && onNode(o) })
-	return s != nil && !s.Spec.Sticky && t.Slot > 1 && (t.NodeID != "" || t.Spec.ForceUpdate > 0 || isMoving)
 }
 
 func (w *world) rememberTask(old, t *api.Task, current bool) {
 	if mayStart(t) && !mayStart(old) {
 		w.past.released[t.ID] = w.now
+	}
+	if t.DesiredState == api.TaskState_READY { // the scheduler may have held it back
+		delete(w.past.released, t.ID)
 	}
 	if old == nil || !wanted(old) {
 		return

@@ -16,7 +16,6 @@ import (
 func (w *world) rules() []check {
 	return []check{
 		{"copies: no task starts beside its predecessor", w.stopsFirst},
-		{"data: a slot returns to its volume", w.returnsHome},
 		{"restarts: delay and attempts are obeyed", w.obeysPolicy},
 		{"updates: they begin with a new spec, and are completed when that runs", w.updatesAreTrue},
 		{"updates: one that is held up does not spread", w.doesNotSpread},
@@ -88,10 +87,8 @@ func (w *world) checkAtRest() {
 		return
 	}
 	if w.rested == w.store.Root().Revision() {
-		w.write()
 		return
 	}
-	w.checkData()
 	tx, taken := w.store.Root(), map[string]bool{}
 	w.rested = tx.Revision()
 	for _, t := range find(tx, store.All()) {
@@ -103,31 +100,6 @@ func (w *world) checkAtRest() {
 		}
 		taken[place(t)] = true
 	}
-}
-
-func (w *world) returnsHome(before, after store.ReadTx) string {
-	for _, t := range find(after, store.ByTaskState(api.TaskState_ASSIGNED)) {
-		s, homes := store.Services.Get(after, t.ServiceID), w.past.homes[place(t)]
-		isNew := !onNode(store.Tasks.Get(before, t.ID))
-		if !isNew || w.past.chosen[place(t)] || !s.Spec.Sticky && len(t.Spec.GetContainer().Mounts) == 0 || len(homes) == 0 {
-			continue
-		}
-		if t.SlotState.GetLeavesHome() && t.SlotState.Crashes >= 5 && !s.Spec.Sticky && t.Slot != 0 {
-			continue
-		}
-		excuses := func(id string) bool {
-			n := store.Nodes.Get(after, id)
-			if n == nil || id == t.NodeID {
-				return true
-			}
-			changedMeanwhile := n.Meta.Version.Index > t.Meta.CreatedVersion.Index
-			return !s.Spec.Sticky && (isDown(n) || n.Spec.Availability != api.NodeSpec_ACTIVE || changedMeanwhile)
-		}
-		if !slices.ContainsFunc(homes, excuses) {
-			return fmt.Sprintf("its data is on %v: %s", homes, describe(t))
-		}
-	}
-	return ""
 }
 
 func (w *world) obeysPolicy(before, after store.ReadTx) string {

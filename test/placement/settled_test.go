@@ -27,7 +27,7 @@ func (w *world) missing() string {
 		}
 	}
 	for _, s := range w.services() {
-		if unmet(tx, s) != nil || w.awaitsNode(s) {
+		if unmet(tx, s) != nil || w.awaitsNode(s) || w.awaitsData(s) {
 			continue
 		}
 		if missing := w.missingOf(s); missing != "" {
@@ -109,9 +109,8 @@ func (w *world) takesTasks(node string) bool {
 func (w *world) awaitsNode(s *api.Service) bool {
 	tx := w.store.Root()
 	runsOnce := s.Spec.Task.Restart != nil && s.Spec.Task.Restart.Condition == api.RestartPolicy_NONE
-	away := func(id string) bool { return store.Nodes.Get(tx, id) != nil && !w.takesTasks(id) }
 	return slices.ContainsFunc(find(tx, store.ByNamePrefix(s.Spec.Annotations.Name+".")), func(t *api.Task) bool {
 		mayRun := onNode(t) && isDown(store.Nodes.Get(tx, t.NodeID))
-		return mayRun && (s.Spec.NodeLoss.GetWait() || runsOnce) || s.Spec.Sticky && slices.ContainsFunc(w.past.homes[place(t)], away)
+		return mayRun && (s.Spec.NodeLoss.GetWait() || runsOnce)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -17,6 +18,9 @@ const (
 	heavy = "heavy" // needs more than half of its CPUs
 	port  = "port"  // publishes one of its ports
 )
+
+// broker is a service whose slots each have a volume of their own, and whose updates start first.
+const broker = "broker"
 
 // single reports whether each node can have one task of a service.
 func single(s *api.Service) bool {
@@ -63,7 +67,11 @@ func delicateServices() []*api.ServiceSpec {
 	picky.NodeLoss = &api.NodeLoss{Delay: types.DurationProto(2 * time.Minute)}
 	canary := named("canary")
 	canary.Update = &api.UpdateConfig{Parallelism: 2, Canary: 1}
-	return []*api.ServiceSpec{db, canary, sticky, pay, typo, picky}
+	brokers := named(broker)
+	brokers.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "log-{{.Task.Slot}}", Target: "/data"}}
+	brokers.Task.GetContainer().StopGracePeriod = types.DurationProto(30 * time.Second)
+	brokers.Update = &api.UpdateConfig{Parallelism: 1, Order: api.UpdateConfig_START_FIRST}
+	return []*api.ServiceSpec{db, brokers, canary, sticky, pay, typo, picky}
 }
 
 // services returns the specs of the services that users create. All of them together fit on the nodes.
@@ -121,7 +129,7 @@ func (w *world) use() {
 		}
 		w.rewire(s)
 		return
-	case len(s.LeftData) > 0 && w.pick(2) == 1:
+	case localdata.HasHomes(&s.Spec) && w.pick(6) == 5:
 		w.chooseHome(s)
 		return
 	case n < 4 && next.GetReplicated() != nil:

@@ -12,7 +12,7 @@ const (
 	homeNode, otherNode = "127.1.0.1", "127.1.0.2"
 	webView             = "service?name=web"
 	dataMount           = "type=volume,source=data,target=/data"
-	leavesData          = "service web: task 1 leaves the volume data on node " + homeNode
+	cannotLeave         = "task web.1 cannot leave node " + homeNode + ", which has the volume data"
 )
 
 // newDataFleet returns a cluster of two nodes, in which only homeNode takes tasks so far.
@@ -23,52 +23,41 @@ func newDataFleet(t *testing.T) (*fleet, *testcluster.Page) {
 	return f, testcluster.OpenPage(t, "--socket", f.Members[0].Endpoint())
 }
 
-// A drain warns of a task that came to the node after the confirmation was shown. Then the views report the data until a user decides.
+// A drain warns of a task that came to the node after the confirmation was shown. Then the views report the wait until a user decides.
 func TestPageFollowsDataThroughDrain(t *testing.T) {
 	t.Parallel()
 	const ok = http.StatusOK
 	f, p := newDataFleet(t)
 	shown := p.Get("do?action=drain&id=" + homeNode)
-	lacks(t, shown, "leaves")
+	lacks(t, shown, "cannot leave")
 	f.serve(1, "--mount", dataMount, "--update-monitor", "10ms")
 	p.Await(webView, "v1 1 running")
 	f.change("node", "activate", otherNode)
-	shown = says(t, p.Confirm(shown, "new disk"), http.StatusConflict, leavesData+", which is drained", "--sticky web")
+	shown = says(t, p.Confirm(shown, "new disk"), http.StatusConflict, cannotLeave, "stopped until the node is active again")
 	says(t, p.Confirm(shown, "new disk"), ok, "Activate…")
 
-	const left = "task 1 has left the volume data on node " + homeNode
-	p.Await("", "data left behind Service web", left, "ctl service home --back web")
-	says(t, p.Get(webView), ok, "web data left behind", left)
-	says(t, p.Get("services?text=left"), ok, "web data left behind")
-	f.change("service", "home", "--accept", "web")
-	p.Await("", "Nothing is wrong now", "web running")
+	const waits = "its data is on node " + homeNode + ", which is drained"
+	p.Await("", "Service web", waits, "ctl service home --accept web")
+	f.change("service", "home", "--accept", "--yes", "web")
+	p.Await(webView, "v1 1 running")
 }
 
-func TestPageWarnsOfDeparturesInUpdates(t *testing.T) {
+func TestPageWarnsOfOtherVolumesInRollbacks(t *testing.T) {
 	t.Parallel()
-	const ok = http.StatusOK
 	f, p := newDataFleet(t)
 	f.serve(1, "--mount", dataMount, "--update-monitor", "10ms")
 	p.Await(webView, "v1 1 running")
-	f.change("service", "update", "--image", "app:2", "web")
-	deploy := func(image string) {
-		f.change("stack", "deploy", "shop", "-c", f.write("shop.yml", fmt.Sprintf(`
-services: {db: {image: %q, volumes: ["data:/data"], deploy: {update_config: {monitor: 10ms}}}}
-volumes: {data: {}}`, image)))
+	f.change("service", "update", "--mount-add", "type=volume,source=other,target=/data", "web")
+	for _, volume := range []string{"first", "second"} {
+		f.change("stack", "deploy", "--yes", "shop", "-c", f.write("shop.yml", fmt.Sprintf(`
+services: {db: {image: "app:1", volumes: ["data:/data"], deploy: {update_config: {monitor: 10ms}}}}
+volumes: {data: {name: %s}}`, volume)))
 	}
-	deploy("app:1")
-	deploy("app:2")
-	f.change("node", "activate", otherNode)
-	actions := []struct{ view, button, warning string }{
-		{webView, "Restart…", leavesData},
-		{webView, "Roll back to v1…", leavesData},
-		{shopView, "Roll back to release 1…", "service shop_db: task 1 leaves the volume shop_data on node " + homeNode},
-	}
-	for _, a := range actions {
-		lacks(t, p.Follow(p.Await(a.view, a.button), a.button), "leaves")
-	}
-	f.change("node", "update", "--availability", "pause", homeNode)
-	for _, a := range actions {
-		says(t, p.Follow(p.Get(a.view), a.button), ok, a.warning+", which is paused; the data is not copied")
+
+	for _, a := range []struct{ view, button, warning string }{
+		{webView, "Roll back to v1…", "service web: the volume at /data changes from other to data"},
+		{shopView, "Roll back to release 1…", "service shop_db: the volume at /data changes from second to first"},
+	} {
+		says(t, p.Follow(p.Await(a.view, a.button), a.button), http.StatusOK, a.warning)
 	}
 }

@@ -177,9 +177,9 @@ func (p *copier) registry(file *generator.FileDescriptor) {
 		}
 		b.WriteString("}\n}\n")
 		for _, field := range fields {
-			name, noun := generator.CamelCase(field.GetName()), field.GetName()
+			name, noun := generator.CamelCase(field.GetName()), strings.ReplaceAll(field.GetName(), "_", "-")
 			fmt.Fprintf(&b, "\n// %s returns the kind %q.\nfunc %s() *Kind { return describe(holdfast.Kind_KIND_%s, %q, %s()) }\n",
-				name, noun, name, strings.ToUpper(noun), noun, noun)
+				name, noun, name, strings.ToUpper(field.GetName()), noun, strings.ToLower(name[:1])+name[1:])
 		}
 		p.write(path.Join(registryPackage, "all.pb.go"), b.String())
 	}

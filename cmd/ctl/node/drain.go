@@ -21,6 +21,7 @@ import (
 type drainOptions struct {
 	detach, wait       bool
 	force, hasDeadline bool
+	yes                bool
 	deadline           time.Duration
 }
 
@@ -36,7 +37,8 @@ A task stops only when another node is ready to take over. Services with --updat
 capacity during the drain. For other services, --update-parallelism sets how many tasks are replaced at a time.
 Tasks of global services stop without being replaced. The command also waits until all cluster volumes are detached.
 
-Local volumes stay on their nodes. If a task would leave such a volume, the command warns, and asks on a terminal.
+A task cannot leave the node that has its local volumes. The command names such tasks, and asks whether to stop them
+until the node is active again. --yes does that, and --deadline and --force stop them together with all others.
 
 If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
 engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.
@@ -44,7 +46,10 @@ engine is working on a task, the limit is 10 times the --timeout. The nodes stay
 A task that cannot be placed on another node keeps running, unless --deadline or --force stops it. If a node is
 already draining, the command replaces its deadline. Without --deadline or --force, the drain has no deadline.`,
 		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node activate worker-1",
-		Args:    usage.MinArgs(1),
+		Args: cobra.MatchAll(usage.MinArgs(1), func(cmd *cobra.Command, _ []string) error {
+			o.hasDeadline = cmd.Flags().Changed("deadline")
+			return o.check()
+		}),
 	}
 	fs := cmd.Flags()
 	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the nodes are empty")
@@ -52,7 +57,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	duration.Var(fs, &o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {
-		ids, err = setAvailability(ctx, env, c, o.edit(), args, "Draining %s.")
+		ids, err = o.begin(ctx, env, c, args)
 		return err
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
 		if o.detach || !o.wait || len(ids) == 0 {
@@ -60,11 +65,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 		}
 		return rollout.UntilEmpty(ctx, env, c, ids)
 	})
-	fs.BoolP("yes", "y", false, "do not ask for confirmation before tasks leave their local volumes")
-	confirmDepartures(env, cmd, func() (edit, error) {
-		o.hasDeadline = fs.Changed("deadline")
-		return edit{availability: new(api.NodeSpec_DRAIN)}, o.check()
-	})
+	fs.BoolVarP(&o.yes, "yes", "y", false, "stop the tasks that cannot leave their local volumes, without asking")
 	return cmd
 }
 
@@ -78,6 +79,23 @@ func (o *drainOptions) check() error {
 	return nil
 }
 
+// begin drains some nodes, and returns the IDs of those that it has changed.
+func (o *drainOptions) begin(ctx context.Context, env *command.Env, c *client.Client, names []string) ([]string, error) {
+	hasBound, err := noteBoundTasks(ctx, env, c, names)
+	if err != nil {
+		return nil, err
+	}
+
+	e := o.edit()
+	e.drain.StopBoundTasks = hasBound && e.drain.Deadline == nil
+	ctx, cancel, err := env.Agree(ctx, "Stop these tasks until their node is active again?", o.yes || !e.drain.StopBoundTasks)
+	defer cancel()
+	if err != nil {
+		return nil, err
+	}
+	return setAvailability(ctx, env, c, e, names, "Draining %s.")
+}
+
 // edit returns the change that drains a node.
 func (o *drainOptions) edit() edit {
 	e := edit{availability: new(api.NodeSpec_DRAIN), drain: &api.Drain{}}
@@ -88,7 +106,9 @@ func (o *drainOptions) edit() edit {
 }
 
 // limited reports whether a drain stops tasks that no other node has taken over.
-func limited(d *api.Drain) bool { return d.GetDeadline() != nil || d.GetEvict() }
+func limited(d *api.Drain) bool {
+	return d.GetDeadline() != nil || d.GetEvict() || d.GetStopBoundTasks()
+}
 
 func newActivate(env *command.Env) *cobra.Command {
 	return &cobra.Command{

@@ -69,7 +69,7 @@ func succeed(ctx context.Context, env *command.Env, c *client.Client, former, n 
 		return nil, err
 	}
 	env.Notef("the engine's new node replaces its former node %s", former.ID)
-	if n, err = replace(ctx, env, c, former, n); err != nil {
+	if n, err = replace(ctx, env, c, former, n, false); err != nil {
 		return nil, err
 	}
 	notePinned(ctx, env, c, former.ID, n.ID)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,14 +15,16 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 func newReplace(env *command.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:   "replace HOSTNAME | FORMER NEW",
-		Short: "Give an engine that has joined again the labels of its former node",
-		Long: `Give the labels of a node that is down to a node that is ready, and remove the former node.
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "replace [flags] HOSTNAME | FORMER NEW",
+		Short: "Give a new node the labels of a former one, and the tasks whose volumes it has",
+		Long: `Give the labels of a former node to a node that is ready. The command asks the new engine which of the former node's
+local volumes it has, and moves the tasks whose volumes are all there. It asks you about the others. Then it removes the
+former node, unless that is still ready, or tasks still wait for it.
 
 An engine that leaves the cluster and joins again gets a new node without labels. It does not inherit them by its
 hostname, because any machine with the join token can claim a hostname. With this command, you confirm that both nodes
@@ -43,14 +44,15 @@ If both nodes have a label, the value of the new node is kept.`,
 				env.Notef("the engine's former node is already gone, so nothing was changed")
 				return command.PrintChanged(env, kinds.Node(), pair[0])
 			}
-			n, err := replace(ctx, env, c, pair[0], pair[1])
+			n, err := replace(ctx, env, c, pair[0], pair[1], yes)
 			if err != nil {
 				return err
 			}
-			return command.PrintDone(env, kinds.Node(), n, "The former node %[2]s is replaced by %[1]s, which has its labels but not its data.",
-				kinds.Node().Name(pair[0]))
+			return command.PrintDone(env, kinds.Node(), n, "The former node %[2]s is replaced by %[1]s.", kinds.Node().Name(pair[0]))
 		}),
 	}
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "also move the tasks whose data the new node is not known to have, without asking")
+	return cmd
 }
 
 // findPair returns the former node, if there is one, and the new one.
@@ -90,14 +92,13 @@ func hasReplaced(ctx context.Context, c *client.Client, n *api.Node) bool {
 }
 
 // replace copies the labels first, so that the command can be repeated if it is interrupted.
-func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node) (*api.Node, error) {
+func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node, yes bool) (*api.Node, error) {
 	switch {
 	case !kinds.IsWorker(former) || !kinds.IsWorker(next):
 		return nil, errkind.New(errkind.Refused, "both nodes must be Docker Engines").
 			WithHint("to replace a manager, use: managerd join --replace")
-	case isReady(former):
-		return nil, errkind.New(errkind.Refused, "is still ready, so it cannot be the former node").On("node", former.ID).
-			WithHint("if its engine has just left, try again in 20 seconds")
+	case former.ID == next.ID:
+		return nil, errkind.New(errkind.Refused, "cannot replace itself").On("node", former.ID)
 	case !isReady(next):
 		return nil, errkind.New(errkind.Refused, "is not ready, so it cannot be the new node").On("node", next.ID)
 	}
@@ -110,18 +111,22 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 	if err != nil {
 		return nil, err
 	}
-	lost, err := stickySlotsAt(ctx, c, former.ID)
+
+	areLeft, err := inheritData(ctx, env, c, former, n, yes)
+	switch {
+	case err != nil:
+	case areLeft:
+		err = errkind.New(errkind.Refused, "is kept, because these tasks wait for it").On("node", former.ID).
+			WithHint("copy their data and repeat this command, or start them in any case: ctl node replace --yes %s %s", former.ID, n.ID)
+	case isReady(former):
+		env.Notef("the former node is kept, because it is still ready; once its engine has left: ctl node rm %s", former.ID)
+	default:
+		err = remove(ctx, env, c, former.ID, false)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if len(lost) > 0 {
-		env.Notef("the former node is kept, because these sticky tasks would start without their data: %s", cli.Clean(strings.Join(lost, ", ")))
-		env.Notef("to keep the data, let a machine that has it join with the hostname %s, and then run: ctl node rm %s",
-			former.Description.GetHostname(), former.ID)
-		env.Notef("to start the tasks without their data, run that command now")
-	} else if err := remove(ctx, env, c, former.ID, false); err != nil {
-		return nil, err
-	}
+
 	if kinds.IsManagerEngine(former) && !kinds.IsManagerEngine(n) {
 		env.Notef("the former node was a manager engine; to make the new node one: ctl node promote %s", n.ID)
 	}

@@ -1,10 +1,7 @@
 package node
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -14,16 +11,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/errkind"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
 )
 
 func newRm(env *command.Env) *cobra.Command {
-	var force bool
+	var force, forgetData bool
 	cmd := verbs.NewRmBy(env, kinds.Node(), func(ctx context.Context, c *client.Client, id string) error {
 		hidden, err := enginesHiddenBy(ctx, c, id)
 		if err != nil {
@@ -32,14 +27,17 @@ func newRm(env *command.Env) *cobra.Command {
 		if err := remove(ctx, env, c, id, force); err != nil {
 			return err
 		}
+		if err := settleData(ctx, env, c, id, forgetData); err != nil {
+			return err
+		}
 		for _, n := range hidden {
 			env.Notef("the node of the former manager was removed, but the engine on %s has its own node; to remove that too: ctl node rm %s",
 				n.Description.GetHostname(), n.ID)
 		}
 		return nil
 	})
-	cmd.Long = `Remove nodes that are down, and end their unfinished tasks. Sticky tasks then start on another node without their
-data, unless a ready node has the same hostname as the removed node.
+	cmd.Long = `Remove nodes that are down, and end their unfinished tasks. Tasks whose local volumes are on such a node keep
+waiting for it. With --forget-data, they start on other nodes, without that data.
 
 The cluster volumes of a removed node are detached without an unmount, so make sure that the machine is switched off or
 has left the swarm. If the node is still connected, run "ctl node drain" first, which stops its tasks and waits until
@@ -49,7 +47,19 @@ Before you remove a manager's node, remove the manager from the Raft group with 
 machine's engine has the same hostname, this command removes the manager's node. In all other commands, the hostname
 refers to the engine's node.`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
+	cmd.Flags().BoolVar(&forgetData, "forget-data", false, "give up the node's local volumes, so that their tasks start elsewhere with empty ones")
 	return cmd
+}
+
+// settleData gives up the data of a node that was removed, or names the tasks that wait for it.
+func settleData(ctx context.Context, env *command.Env, c *client.Client, id string, forget bool) error {
+	if forget {
+		_, err := passHomes(ctx, env, c, &holdfast.PassHomesRequest{FromNodeID: id, All: true})
+		return err
+	}
+	data, _ := dataOn(ctx, c, id) // the node is gone in any case, and the tasks say why they wait
+	noteWaiting(env, data.GetStaying())
+	return nil
 }
 
 // enginesHiddenBy returns the engines that have the hostname of a node, if that node is a manager's.
@@ -63,22 +73,12 @@ func enginesHiddenBy(ctx context.Context, c *client.Client, id string) ([]*api.N
 }
 
 func remove(ctx context.Context, env *command.Env, c *client.Client, id string, force bool) error {
-	lost, err := stickySlotsAt(ctx, c, id)
-	if err != nil {
-		return err
-	}
 	volumes, err := volumesAt(ctx, c, id)
 	if err != nil {
 		return err
 	}
 	_, err = c.Control().RemoveNode(ctx, &api.RemoveNodeRequest{NodeID: id, Force: force})
 	isRefused := errkind.Is(err, errkind.Refused) // the user is about to try --force
-	switch {
-	case len(lost) > 0 && isRefused:
-		env.Notef("warning: removing the node would start these sticky tasks without their data: %s", strings.Join(lost, ", "))
-	case len(lost) > 0 && err == nil:
-		env.Notef("warning: these sticky tasks will start on another node, without their data: %s", strings.Join(lost, ", "))
-	}
 	switch {
 	case len(volumes) > 0 && isRefused:
 		env.Notef("warning: the node has these cluster volumes: %s; to stop its tasks and unmount them first: ctl node drain %s",
@@ -106,35 +106,4 @@ func volumesAt(ctx context.Context, c *client.Client, id string) (names []string
 	}
 	slices.Sort(names)
 	return names, err
-}
-
-// stickySlotsAt returns the slots of sticky services, such as db.1, that lose their data when a node is removed.
-func stickySlotsAt(ctx context.Context, c *client.Client, id string) (names []string, _ error) {
-	services, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{})
-	services = slices.DeleteFunc(services, func(s *api.Service) bool { return !s.Spec.Sticky })
-	if err != nil || len(services) == 0 {
-		return nil, err
-	}
-	nodes, err := rollout.NodesByID(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	hostname := nodes[id].GetDescription().GetHostname()
-	maps.DeleteFunc(nodes, func(_ string, n *api.Node) bool { return n.ID == id || !kinds.IsWorker(n) })
-	if task.Heir(nil, hostname, maps.Values(nodes)) != nil {
-		return nil, nil
-	}
-	for _, s := range services {
-		tasks, err := command.FindAs[*api.Task](ctx, c, kinds.Task(), holdfast.Selector{ServiceIDs: []string{s.ID}})
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range tasks {
-			if task.Current(t) && t.Slot != 0 && cmp.Or(t.SlotState.GetHome(), t.NodeID) == id {
-				names = append(names, fmt.Sprintf("%s.%d", s.Spec.Annotations.Name, t.Slot))
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), nil
 }

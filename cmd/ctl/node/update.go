@@ -38,7 +38,11 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Use:     "update [flags] HOSTNAME|ID",
 		Short:   "Change the availability, the labels, the role or the address of a node",
 		Example: "  ctl node update --availability drain worker-1\n  ctl node update --label-add disk=ssd worker-1",
-		Args:    usage.ExactArgs(1),
+		Args: cobra.MatchAll(usage.ExactArgs(1), func(cmd *cobra.Command, _ []string) error {
+			o.hasAvailability = cmd.Flags().Changed("availability")
+			_, err := o.parse()
+			return err
+		}),
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.availability, "availability", "", "availability of the node: active|pause|drain")
@@ -48,10 +52,6 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.StringArrayVar(&o.labelRm, "label-rm", nil, "remove the label with this `KEY`")
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		return runUpdate(ctx, env, c, o, args[0])
-	})
-	confirmDepartures(env, cmd, func() (edit, error) {
-		o.hasAvailability = fs.Changed("availability")
-		return o.parse()
 	})
 	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) {
 		if o.role != "worker" {
@@ -66,6 +66,11 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	e, err := o.parse()
 	if err != nil {
 		return err
+	}
+	if o.availability == "drain" { // as with docker, this stops them
+		if _, err := noteBoundTasks(ctx, env, c, []string{name}); err != nil {
+			return err
+		}
 	}
 	n, warnings, err := setWithWarnings(ctx, c, name, e)
 	if err != nil {

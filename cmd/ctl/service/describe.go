@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
@@ -82,6 +83,9 @@ func fieldsOf(p cli.Printer, s *api.Service, settings []glance.Setting) []cli.Fi
 		cli.Line("Version", fmt.Sprintf("v%d", s.Meta.Generation)),
 		cli.Line("Mode", mode),
 		cli.Line("Image", s.Spec.Task.GetContainer().GetImage()),
+	}
+	if localdata.HasHomes(&s.Spec) {
+		fields = append(fields, cli.Line("Failover", "none: each task waits for the node that has "+localdata.Volumes(&s.Spec)))
 	}
 	for _, setting := range settings {
 		field := cli.Field{Label: setting.Name}

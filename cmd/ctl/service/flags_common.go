@@ -10,8 +10,21 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/duration"
 )
+
+// setSticky stores false as a label, since the field cannot tell it from the default. Docker's updates keep both.
+func setSticky(s *api.ServiceSpec, sticky bool) {
+	s.Sticky = sticky
+	text, isLabelled := s.Annotations.Labels[servicelabel.Sticky]
+	switch {
+	case !sticky && !isLabelled:
+		s.Annotations.Labels = values.EditLabels(s.Annotations.Labels, nil, map[string]string{servicelabel.Sticky: "false"})
+	case sticky && text == "false":
+		delete(s.Annotations.Labels, servicelabel.Sticky)
+	}
+}
 
 // common adds the flags that create and update share.
 func (e *edits) common() {
@@ -27,8 +40,8 @@ func (e *edits) common() {
 	e.rollout("rollback", func(s *api.ServiceSpec) **api.UpdateConfig { return &s.Rollback })
 	e.bool("rebalance", "", "automatically move tasks, one at a time, to nodes that have joined or recovered",
 		func(s *api.ServiceSpec, v bool) { s.Rebalance = v })
-	e.bool("sticky", "", "keep each task on the node where its slot last ran, and wait for that node if it is down or drained",
-		func(s *api.ServiceSpec, v bool) { s.Sticky = v })
+	e.bool("sticky", "", "keep each task on its node even without a local volume; with --sticky=false, tasks fail over without their volumes",
+		setSticky)
 	e.uint("replicas-max-per-node", "maximum number of tasks per node; 0 for no limit", func(s *api.ServiceSpec, n uint64) error {
 		ensure(&s.Task.Placement).MaxReplicas = n
 		return nil

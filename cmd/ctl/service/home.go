@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
@@ -24,93 +25,106 @@ import (
 )
 
 type homeOptions struct {
-	back, accept, detach bool
-	slot                 uint64
-	node                 string
+	back, accept, yes bool
+	request           holdfast.ChooseHomeRequest
+	wait              rollout.Wait
 }
 
 func newHome(env *command.Env) *cobra.Command {
 	o := &homeOptions{}
-	var returning *rollout.Return
 	cmd := &cobra.Command{
 		Use:   "home [flags] NAME|ID",
-		Short: "Send tasks back to the local volumes that they have left, or accept their new nodes",
-		Long: `Show where the tasks of a service have their local volumes, and decide about those that have left their data.
+		Short: "Show which nodes have the data of a service's tasks, or move the tasks",
+		Long: `Show which nodes have the local volumes of a service's tasks. A task runs only on that node, its home, or waits for it.
 
-With --back, such a task is stopped, and starts again on the node that has its earlier data. That node must be able to
-run it. The command waits until the task runs there. A job goes back with its next run.
+With --accept, the tasks that wait continue without their data. With --node, they go to a node where you have put a copy.
+With --slot, or with --node for a service with one task, this also moves a task that runs. The command asks first.
+The volume that was left is marked as an earlier copy, and the services that have used it there move too.
 
-With --accept, the task stays where it is, and the service is no longer reported.
+With --back, tasks return to an earlier copy, and the volume that they have used since becomes the earlier one.
 
-No data is copied or deleted. The volume that the task does not use stays on its node.
-
-A service keeps at most 1,000 records of data that was left, and 4 for each slot. If a slot returns before another node
-has become its home, what it wrote there is not reported.`,
-		Example: "  ctl service home db\n  ctl service home --back db\n  ctl service home --accept --slot 2 db",
-		Args:    cobra.MatchAll(usage.ExactArgs(1), func(*cobra.Command, []string) error { return o.check() }),
-		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {
+No data is copied or deleted. The command waits until the tasks run. A job that has ended moves with its next run.`,
+		Example: `  ctl service home db
+  ctl service home --accept db
+  ctl service home --accept --node b --constraint-rm node.hostname==a --constraint-add node.hostname==b db
+  ctl service home --back db`,
+		Args: cobra.MatchAll(usage.ExactArgs(1), func(*cobra.Command, []string) error { return o.check() }),
+		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
 			if !o.back && !o.accept {
-				return listHomes(ctx, env, c, o.slot, args[0])
+				return listHomes(ctx, env, c, o.request.Slot, args[0])
 			}
-			returning, err = o.choose(ctx, env, c, args[0])
-			return err
-		}, func(ctx context.Context, c *client.Client, _ []string) error {
-			if returning == nil || o.detach {
-				return nil
-			}
-			return returning.Wait(ctx, env, c)
+			return o.choose(ctx, env, c, args[0])
 		}),
 	}
 	fs := cmd.Flags()
-	fs.BoolVar(&o.back, "back", false, "send the tasks back to the data that they have left")
-	fs.BoolVar(&o.accept, "accept", false, "continue without the data that the tasks have left")
-	fs.Uint64Var(&o.slot, "slot", 0, "only the task with this `NUMBER`")
-	fs.StringVar(&o.node, "node", "", "with --back: the `NODE` to go back to, if a task has left data on several")
-	fs.BoolVarP(&o.detach, "detach", "d", false, "do not wait until the tasks are back")
+	fs.BoolVar(&o.back, "back", false, "send the tasks back to an earlier copy of their data")
+	fs.BoolVar(&o.accept, "accept", false, "let the tasks continue without their data, or with your copy on --node")
+	fs.Uint64Var(&o.request.Slot, "slot", 0, "only the task with this `NUMBER`")
+	fs.StringVar(&o.request.Node, "node", "", "the `NODE` that becomes the home")
+	fs.StringArrayVar(&o.request.AddConstraints, "constraint-add", nil, "add a placement `CONSTRAINT` to the service in the same step")
+	fs.StringArrayVar(&o.request.RemoveConstraints, "constraint-rm", nil, "remove a placement `CONSTRAINT` from the service in the same step")
+	fs.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	o.wait.AddFlag(fs)
 	return cmd
 }
 
 func (o *homeOptions) check() error {
-	switch {
+	switch r := &o.request; {
 	case o.back && o.accept:
 		return cli.Usagef("--back and --accept cannot be used together")
-	case o.node != "" && !o.back:
-		return cli.Usagef("--node requires --back")
+	case !o.back && !o.accept && (r.Node != "" || len(r.AddConstraints)+len(r.RemoveConstraints) > 0):
+		return cli.Usagef("--node, --constraint-add and --constraint-rm require --accept or --back")
 	}
 	return nil
 }
 
-// choose stores the decision. It returns what to wait for, or nil.
-func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Client, name string) (*rollout.Return, error) {
+// choose shows what would move, asks, and moves it.
+func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Client, name string) error {
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	r, err := c.Homes().ChooseHome(ctx, &holdfast.ChooseHomeRequest{ServiceID: s.ID, Slot: o.slot, GoBack: o.back, Node: o.node})
+	r := &o.request
+	r.ServiceID, r.GoBack, r.DryRun = s.ID, o.back, true
+	planned, err := c.Homes().ChooseHome(ctx, r)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var returning *rollout.Return
-	switch {
-	case o.accept && len(r.Slots) == 0:
-		env.Notef("nothing to accept: the tasks are where their data is")
-	case o.accept:
-		env.Donef("Accepted the new home of %s of service %s.", display.Count(len(r.Slots), "task"), s.Spec.Annotations.Name)
-	case servicespec.IsJob(&s.Spec):
-		env.Notef("the next run of %s goes back to its data", s.Spec.Annotations.Name)
-	default:
-		env.Donef("Sending %s of service %s back to the earlier data.", display.Count(len(r.Slots), "task"), s.Spec.Annotations.Name)
-		returning = &rollout.Return{ServiceID: s.ID, Slots: r.Slots}
+	if len(planned.Moves)+len(r.AddConstraints)+len(r.RemoveConstraints) == 0 {
+		env.Notef("nothing to accept: no task waits for its data")
+		return command.PrintChanged(env, kinds.Service(), s)
 	}
-	return returning, command.PrintChanged(env, kinds.Service(), s)
+
+	volumecheck.NoteMoves(env, planned.Moves)
+	r.DryRun, r.LeaveData = false, len(planned.Moves) > 0
+	ctx, cancel, err := env.Agree(ctx, "Move these tasks? Their data is not copied.", o.yes || o.back || !r.LeaveData)
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
+	done, err := c.Homes().ChooseHome(ctx, r)
+	if err != nil {
+		return err
+	}
+	if !servicespec.IsJob(&s.Spec) {
+		o.wait.For(s.ID)
+	}
+	followers := ""
+	if n := len(done.Moves) - len(done.Slots); n > 0 {
+		followers = ", and " + display.Count(n, "task") + " of other services"
+	}
+	env.Donef("Moved %s of service %s%s.", display.Count(len(done.Slots), "task"), s.Spec.Annotations.Name, followers)
+	return command.PrintChanged(env, kinds.Service(), s)
 }
 
 // slotHome is a row of "ctl service home".
 type slotHome struct {
 	Slot uint64 `json:"slot"`
 	// Home is the node to which the slot returns, and Node is that of its current task.
-	Home       string   `json:"home"`
-	Node       string   `json:"node"`
+	Home string `json:"home"`
+	Node string `json:"node"`
+	// LeftDataOn has the nodes with an earlier copy.
 	LeftDataOn []string `json:"leftDataOn"`
 }
 
@@ -123,34 +137,31 @@ func listHomes(ctx context.Context, env *command.Env, c *client.Client, only uin
 	if err != nil {
 		return err
 	}
-	rows := slices.DeleteFunc(homeRows(s, tasks, nodes), func(row *slotHome) bool { return only != 0 && row.Slot != only })
+	byWriter := holdfast.Selector{Where: ".writer=" + s.Spec.Annotations.Name}
+	records, err := command.FindAs[*api.LocalVolume](ctx, c, kinds.LocalVolume(), byWriter)
+	if err != nil {
+		return err
+	}
+
+	rows := slices.DeleteFunc(homeRows(s, tasks, nodes, records), func(row *slotHome) bool { return only != 0 && row.Slot != only })
 	if err := printHomes(env, rows); err != nil {
 		return err
 	}
-	switch left := localdata.Left(s); {
-	case !localdata.HasHomes(&s.Spec) && len(rows) == 0:
-		env.Notef("%s has no homes, because it is global or has no local named volume", s.Spec.Annotations.Name)
-	case len(left) > 0 && env.HumanOutput():
-		adviseOnLeftData(env, s, left)
+	switch {
+	case !localdata.HasHomes(&s.Spec):
+		env.Notef("%s has no homes, because it is global, or keeps no data in local volumes", s.Spec.Annotations.Name)
+	case env.HumanOutput() && slices.ContainsFunc(rows, func(row *slotHome) bool { return len(row.LeftDataOn) > 0 }):
+		env.Notef("to go back to an earlier copy, add --back")
+	}
+	for _, t := range localdata.Newest(tasks) {
+		if localdata.Waits(t) && env.HumanOutput() && (only == 0 || t.Slot == only) {
+			env.Notef("task %d waits: %s", t.Slot, t.Status.Err)
+		}
 	}
 	return nil
 }
 
-// adviseOnLeftData explains the rows in which both nodes have the same hostname, and says what the user can do.
-func adviseOnLeftData(env *command.Env, s *api.Service, left []*api.LeftData) {
-	for _, d := range left {
-		if d.OnNamesake {
-			env.Notef("%s", localdata.Doubt(s, d))
-		}
-	}
-	if localdata.MayHaveAll(left) {
-		env.Notef("check the data, and then add --accept to end this report")
-		return
-	}
-	env.Notef("to go back to the data that was left, add --back; to go on without it, add --accept")
-}
-
-func homeRows(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []*slotHome {
+func homeRows(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, records []*api.LocalVolume) []*slotHome {
 	bySlot := map[uint64]*slotHome{}
 	row := func(slot uint64) *slotHome {
 		if bySlot[slot] == nil {
@@ -166,8 +177,13 @@ func homeRows(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []*
 			row(t.Slot).Node = cmp.Or(nodes[t.NodeID].GetDescription().GetHostname(), t.NodeID)
 		}
 	}
-	for _, d := range localdata.Left(s) {
-		row(d.Slot).LeftDataOn = append(row(d.Slot).LeftDataOn, localdata.NodeName(d))
+	for _, v := range records {
+		for _, w := range v.Writers {
+			isOwn := v.Earlier && w.Service == s.Spec.Annotations.Name && w.Slot != 0
+			if isOwn && !slices.Contains(row(w.Slot).LeftDataOn, kinds.NodeOfCopy(v)) {
+				row(w.Slot).LeftDataOn = append(row(w.Slot).LeftDataOn, kinds.NodeOfCopy(v))
+			}
+		}
 	}
 	return slices.SortedFunc(maps.Values(bySlot), func(a, b *slotHome) int { return cmp.Compare(a.Slot, b.Slot) })
 }
@@ -180,7 +196,7 @@ func printHomes(env *command.Env, rows []*slotHome) error {
 			{Title: "SLOT", Value: slot},
 			{Title: "NODE", Value: func(row *slotHome) string { return row.Node }},
 			{Title: "HOME", Value: func(row *slotHome) string { return row.Home }},
-			{Title: "LEFT DATA ON", Value: func(row *slotHome) string { return strings.Join(row.LeftDataOn, ", ") }},
+			{Title: "EARLIER COPIES", Value: func(row *slotHome) string { return strings.Join(row.LeftDataOn, ", ") }},
 		},
 	}, rows)
 }

@@ -18,7 +18,6 @@ import (
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/terminal/cli"
@@ -110,7 +109,6 @@ func statusColumns(services []kinds.Object, statuses map[string]*rollout.Status,
 	}
 	addUpdates(notes, services)
 	addRuns(notes, services)
-	addLeftData(notes, services)
 
 	counts.Title, counts.Value = "REPLICAS", func(o kinds.Object) string { return replicas(o, statuses[o.GetID()], confirmed) }
 	note.Title, note.Value = "NOTE", func(o kinds.Object) string { return notes[o.GetID()] }
@@ -157,14 +155,6 @@ func addUpdates(notes map[string]string, services []kinds.Object) {
 	for _, o := range services {
 		s, _ := o.(*api.Service)
 		prependNote(notes, s.ID, texts[servicestate.OfRollout(s)])
-	}
-}
-
-// addLeftData adds a note to services that run without their data. These look healthy, too.
-func addLeftData(notes map[string]string, services []kinds.Object) {
-	for _, o := range services {
-		s, _ := o.(*api.Service)
-		prependNote(notes, s.ID, localdata.Note(s))
 	}
 }
 

@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,7 +10,6 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
@@ -68,26 +65,11 @@ func runRebalance(ctx context.Context, env *command.Env, c *client.Client, wait 
 		if (len(found.Moves) > 0 || found.Waits) && !dryRun {
 			wait.For(services[i].ID)
 		}
-		warnOfMoves(env, services[i], found, names)
 		if err := printBalance(env, services[i], found, names, dryRun); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// warnOfMoves names the tasks that leave their local volumes.
-func warnOfMoves(env *command.Env, s *api.Service, found *holdfast.ServiceBalance, names map[string]string) {
-	if !departure.Concerns(&s.Spec) {
-		return
-	}
-	slots := map[string][]uint64{}
-	for _, m := range found.Moves {
-		slots[m.FromNodeID] = append(slots[m.FromNodeID], m.Slot)
-	}
-	for _, id := range slices.Sorted(maps.Keys(slots)) {
-		env.Notef("warning: %s", departure.Warning(&s.Spec, slices.Sorted(slices.Values(slots[id])), names[id], ""))
-	}
 }
 
 // printBalance prints which tasks move from where to where, and what does not.

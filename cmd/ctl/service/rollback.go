@@ -13,7 +13,6 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
@@ -53,11 +52,6 @@ func newRollback(env *command.Env) *cobra.Command {
 }
 
 func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.Client, name string) error {
-	oneoff.WarnOfWriters(ctx, env, c, func(service string) bool {
-		s, err := command.Resolve(ctx, c, kinds.Service(), name) // it may be an ID
-		return err == nil && kinds.Service().Name(s) == service
-	})
-
 	r := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, Rollback: true, Number: o.to.number}
 	if o.to.stable {
 		s, choice, err := lastStable(ctx, c, name)

@@ -38,7 +38,7 @@ func New(env *command.Env) *cobra.Command {
 		newWait(env),
 		newLogs(env),
 		newRestore(env),
-		newRm(env),
+		verbs.NewRm(env, kinds.Service()),
 	)
 	cmd.AddCommand(taskexec.ForServices(env)...)
 	return cmd

@@ -11,11 +11,11 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/command/values"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -244,16 +244,16 @@ func changeService(
 			return nil, errkind.New(errkind.Invalid, "does not run containers, so container flags cannot be used").
 				On("service", s.Spec.Annotations.Name)
 		}
+		if err := volumecheck.CheckOptions(old, &s.Spec); err != nil {
+			return nil, err
+		}
 		req.ServiceID, req.ServiceVersion, req.Spec = s.ID, &s.Meta.Version, &s.Spec
 		r, err := c.Control().UpdateService(ctx, req)
 		if err != nil {
 			return nil, err
 		}
 		warn(ctx, env, c, old, r.Service)
-		if !old.Task.Equal(&r.Service.Spec.Task) {
-			departure.Print(env, departure.ChangedVolumes(old, &r.Service.Spec), nil)
-			departure.Warn(ctx, env, c, s.ID, &r.Service.Spec)
-		}
+		volumecheck.Warn(env, slices.Concat(volumecheck.Replaced(old, &r.Service.Spec), volumecheck.Dropped(old, &r.Service.Spec)))
 		return r.Service, nil
 	})
 }

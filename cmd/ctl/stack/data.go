@@ -3,8 +3,6 @@ package stack
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
 	"holdfast/internal/model/kinds"
@@ -50,48 +48,37 @@ func (f *files) acceptFor(
 	if err != nil {
 		return nil, nil, err
 	}
-	changes := slices.Concat(stored.changedVolumes(r), stored.droppedVolumes(r), stored.volumesOfKept(r))
+	if err := stored.checkVolumes(ctx, c, r, loaded.ExternalVolumes); err != nil {
+		return nil, nil, err
+	}
+	changes := slices.Concat(stored.changedVolumes(r), stored.droppedVolumes(r))
 	if f.strict && len(changes) > 0 {
 		return nil, nil, errkind.New(errkind.Invalid, "%s", strings.Join(changes, "; ")).
 			WithHint("to keep the data, keep the volume's path, and its present name with the key \"name\"; to deploy anyway, omit --strict")
 	}
-	for _, change := range changes {
-		env.Notef("warning: %s", change)
-	}
+	volumecheck.Warn(env, changes)
 	stored.warnOfUnstuck(env, r)
 	return r, stored, f.checkChanges(ctx, env, c, r, present)
 }
 
-// warnOfDepartures prints the warnings of departure.InDeployment.
-func warnOfDepartures(ctx context.Context, env *command.Env, c *client.Client, done *holdfast.DeployResponse, planned []api.ServiceSpec) {
-	warnings, err := departure.InDeployment(ctx, c, done, planned)
-	departure.Print(env, warnings, err)
-}
-
-// checkDepartures refuses a deployment with --strict that is known to move tasks away from their local volumes.
-func (f *files) checkDepartures(ctx context.Context, c *client.Client, r *holdfast.DeployRequest) error {
-	if !f.strict || !slices.ContainsFunc(r.Services, func(spec api.ServiceSpec) bool { return departure.Concerns(&spec) }) {
-		return nil
+// checkVolumes refuses the volumes of a request that only look like those that the user means.
+func (stored specs) checkVolumes(ctx context.Context, c *client.Client, r *holdfast.DeployRequest, external []string) error {
+	for i := range r.Services {
+		spec := &r.Services[i]
+		if err := volumecheck.CheckOptions(stored.named(spec), spec); err != nil {
+			return err
+		}
+		if err := volumecheck.CheckExternal(ctx, c, stored.named(spec), spec, external); err != nil {
+			return err
+		}
 	}
-
-	preview := *r
-	preview.DryRun = true
-	planned, err := c.Stacks().Deploy(ctx, &preview)
-	if err != nil {
-		return err
-	}
-
-	departures, err := departure.InDeployment(ctx, c, planned, r.Services)
-	if err != nil || len(departures) == 0 {
-		return err
-	}
-	return errkind.New(errkind.Invalid, "%s", strings.Join(departures, "; ")).WithHint("to deploy anyway, omit --strict")
+	return nil
 }
 
 // changedVolumes describes each mount path at which a request replaces a named volume with another one.
 func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string) {
 	for i := range r.Services {
-		changes = append(changes, departure.ChangedVolumes(stored.named(&r.Services[i]), &r.Services[i])...)
+		changes = append(changes, volumecheck.Replaced(stored.named(&r.Services[i]), &r.Services[i])...)
 	}
 	return changes
 }
@@ -99,34 +86,7 @@ func (stored specs) changedVolumes(r *holdfast.DeployRequest) (changes []string)
 // droppedVolumes describes each mount path at which a request leaves a service without its named volume.
 func (stored specs) droppedVolumes(r *holdfast.DeployRequest) (changes []string) {
 	for i := range r.Services {
-		changes = append(changes, departure.DroppedVolumes(stored.named(&r.Services[i]), &r.Services[i])...)
-	}
-	return changes
-}
-
-// volumesOfKept describes each new service with a local volume of a service that the request only keeps. That looks like a rename, but a
-// service inherits only the homes of a removed one.
-func (stored specs) volumesOfKept(r *holdfast.DeployRequest) (changes []string) {
-	if !r.KeepOthers {
-		return nil
-	}
-	kept := maps.Clone(stored)
-	for i := range r.Services {
-		delete(kept, strings.ToLower(r.Services[i].Annotations.Name))
-	}
-	for i := range r.Services {
-		spec := &r.Services[i]
-		if stored.named(spec) != nil || !localdata.Matters(spec) {
-			continue
-		}
-		for _, name := range slices.Sorted(maps.Keys(kept)) {
-			for _, volume := range localdata.Heritable(&kept[name].Task) {
-				if localdata.InCommon(&spec.Task, []string{volume}) > 0 {
-					changes = append(changes, fmt.Sprintf("service %s: the kept service %s uses its volume %s, so it can start on another node "+
-						"without that data; to rename a service, omit --prune=false", spec.Annotations.Name, name, volume))
-				}
-			}
-		}
+		changes = append(changes, volumecheck.Dropped(stored.named(&r.Services[i]), &r.Services[i])...)
 	}
 	return changes
 }
@@ -137,7 +97,7 @@ func (stored specs) warnOfUnstuck(env *command.Env, r *holdfast.DeployRequest) {
 		spec := &r.Services[i]
 		old := stored.named(spec)
 		_, hasLabel := spec.Annotations.Labels[servicelabel.Sticky]
-		if old != nil && old.Sticky && !spec.Sticky && !hasLabel {
+		if old != nil && old.Sticky && !localdata.HasHomes(spec) && !hasLabel {
 			env.Notef("warning: service %s will no longer be sticky; to keep its tasks with their data, add %s=true to its deploy.labels",
 				spec.Annotations.Name, servicelabel.Sticky)
 		}

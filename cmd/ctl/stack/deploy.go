@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/deploy/switchoff"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/specwarn"
 )
@@ -96,6 +97,13 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		return err
 	}
 
+	keepsVolumes := o.dryRun || len(stored.changedVolumes(r)) == 0
+	ctx, cancelSecond, err := env.Agree(ctx, volumecheck.Question, keepsVolumes || o.switchOff.Yes())
+	defer cancelSecond()
+	if err != nil {
+		return err
+	}
+
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err
 	}
@@ -112,17 +120,11 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.checkRuns(ctx, env, c, r); err != nil {
 		return err
 	}
-	if err := o.checkDepartures(ctx, c, r); err != nil {
-		return err
-	}
 	done, err := c.Stacks().Deploy(ctx, r)
 	if err != nil {
 		return err
 	}
-	if o.dryRun {
-		warnOfDepartures(ctx, env, c, done, r.Services)
-	} else {
-		warnOfDepartures(ctx, env, c, done, nil)
+	if !o.dryRun {
 		o.wait.ForRelease(name, done.Release, done.Revision)
 	}
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,8 +20,8 @@ import (
 )
 
 type rmOptions struct {
-	keepHistory, detach, yes bool
-	services                 []string // IDs of those whose tasks are waited for
+	keepHistory, detach bool
+	services            []string // IDs of those whose tasks are waited for
 }
 
 func newRm(env *command.Env) *cobra.Command {
@@ -34,50 +33,17 @@ func newRm(env *command.Env) *cobra.Command {
 		Long: `Remove stacks with all their objects and releases. Each stack is removed in one transaction.
 Cluster volumes are never removed, and neither are the secrets that they need.
 
-Pass --keep-history if you may want the stack back. You can then restore it with "ctl stack rollback --to NUMBER", and a
-new deployment returns to the nodes that have its local volumes. Without the history, a new deployment can start on other
-nodes, with empty volumes. On a terminal, the command asks before it removes the history of a stack with such volumes.`,
+Pass --keep-history if you may want the stack back. You can then restore it with "ctl stack rollback --to NUMBER".
+Local volumes stay on their nodes in any case, and a new deployment returns to them.`,
 		Args: usage.MinArgs(1),
 		RunE: env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
-			return o.removeAll(ctx, env, c, args)
+			return verbs.Each(args, func(name string) error { return runRm(ctx, env, c, o, name) })
 		}, func(ctx context.Context, c *client.Client, _ []string) error { return o.wait(ctx, env, c) }),
 	}
-	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false,
-		"keep the releases, the secrets and configs that they use, and the record of which nodes have the local volumes")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&o.keepHistory, "keep-history", false, "keep the releases, and the secrets and configs that they use")
+	cmd.Flags().BoolP("yes", "y", false, "has no effect, since the command does not ask")
 	cmd.Flags().BoolVarP(&o.detach, "detach", "d", true, "do not wait for the tasks to stop; --detach=false waits up to --timeout")
 	return cmd
-}
-
-// removeAll removes stacks. If that loses the record of where their data is, it first asks a user at a terminal.
-func (o *rmOptions) removeAll(ctx context.Context, env *command.Env, c *client.Client, names []string) error {
-	var withData []string
-	for _, name := range names {
-		if !o.keepHistory && warnOfForgottenHomes(ctx, env, c, name) {
-			withData = append(withData, name)
-		}
-	}
-
-	// A script can inherit a terminal as its input, so the output must be a terminal too.
-	isInteractive := env.Streams.InIsTerminal() && cli.IsTerminal(env.Streams.Out) && env.HumanOutput()
-	if len(withData) > 0 && isInteractive && !o.yes {
-		env.Notef("To let a new deployment return to this data, answer no, and add --keep-history.")
-		answered, cancel, err := env.AskMidway(ctx, "Remove "+strings.Join(withData, ", ")+" with all releases?")
-		defer cancel()
-		if err != nil {
-			return err
-		}
-		ctx = answered
-	}
-
-	return verbs.Each(names, func(name string) error {
-		err := runRm(ctx, env, c, o, name)
-		if err == nil && slices.Contains(withData, name) && !env.Quiet() {
-			env.Notef("The volumes of %s are still on their nodes, but its releases are gone, "+
-				"and with them the record of which nodes those are.", name)
-		}
-		return err
-	})
 }
 
 func runRm(ctx context.Context, env *command.Env, c *client.Client, o *rmOptions, name string) error {

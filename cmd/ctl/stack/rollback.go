@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,10 +11,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/departure"
-	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 )
 
 type rollbackOptions struct {
@@ -53,8 +51,6 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		return err
 	}
 	warnOfFailedRelease(ctx, env, c, name, o.to)
-	warnOfChangedVolumes(ctx, env, c, name, o.to)
-	oneoff.WarnOfWriters(ctx, env, c, func(service string) bool { return strings.HasPrefix(service, name+"_") })
 	rollback := func(ctx context.Context, dryRun bool) (*holdfast.DeployResponse, error) {
 		return c.Stacks().Rollback(ctx, &holdfast.RollbackRequest{
 			Name: name, Number: o.to, DryRun: dryRun, MaxHistory: o.history,
@@ -67,7 +63,6 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 			return err
 		}
 		if !o.dryRun {
-			warnOfDepartures(ctx, env, c, done, nil)
 			o.wait.ForRelease(name, done.Release, done.Revision)
 		}
 		if err := printDeployed(env, name, done, o.dryRun, false); err != nil { // another rollback may be refused, or go further back
@@ -76,6 +71,20 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		o.explain(ctx, env, c, name, done, !o.dryRun)
 		return nil
 	}
+
+	// If the dry run fails, the rollback says why.
+	var replaced []string
+	if planned, failure := rollback(ctx, true); failure == nil {
+		if replaced, err = volumecheck.InRollback(ctx, c, name, o.to, planned); err != nil {
+			return err
+		}
+	}
+	ctx, cancel, err := volumecheck.Confirm(ctx, env, replaced, o.dryRun || o.confirm.Yes())
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
 	if o.dryRun {
 		return change(ctx)
 	}
@@ -138,18 +147,4 @@ func warnOfFailedRelease(ctx context.Context, env *command.Env, c *client.Client
 			env.Notef("warning: the canaries of release %d of %s were never promoted; all tasks get its specs now", number, name)
 		}
 	}
-}
-
-// warnOfChangedVolumes prints a warning for each volume that the release with a number replaces with another one. If the release cannot
-// be read, the rollback says why.
-func warnOfChangedVolumes(ctx context.Context, env *command.Env, c *client.Client, name string, number uint64) {
-	if number == 0 { // the managers then only take back what the release itself has changed
-		return
-	}
-	release, err := c.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: name, Number: number})
-	if err != nil || release.Request == nil {
-		return
-	}
-	stored, err := storedSpecs(ctx, c, name)
-	departure.Print(env, stored.changedVolumes(release.Request), err)
 }

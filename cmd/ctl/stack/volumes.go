@@ -9,7 +9,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/internal/model/kinds"
 )
 
@@ -32,16 +31,4 @@ func noteKeptVolumes(ctx context.Context, env *command.Env, c *client.Client, st
 	slices.Sort(names)
 	env.Notef("kept these cluster volumes, and any secrets that they need: %s", strings.Join(names, ", "))
 	env.Notef("to delete a volume and its data: ctl volume rm NAME")
-}
-
-// warnOfForgottenHomes says where the local volumes of a stack are, before its releases are removed, and reports whether it has any. If the
-// services cannot be read, the removal says why.
-func warnOfForgottenHomes(ctx context.Context, env *command.Env, c *client.Client, stack string) (hasData bool) {
-	services, err := storedServices(ctx, c, stack)
-	if err != nil {
-		return false
-	}
-	warnings, err := departure.OnRemoval(ctx, c, services)
-	departure.Print(env, warnings, err)
-	return len(warnings) > 0
 }

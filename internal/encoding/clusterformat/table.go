@@ -1,6 +1,11 @@
 package clusterformat
 
-import "reflect"
+import (
+	"reflect"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+)
 
 // A manager runs a cluster in these two formats. It needs the older one for a rolling upgrade, and migrates any format before that.
 const (
@@ -8,10 +13,16 @@ const (
 	Newest = 8
 )
 
+// LocalVolumes is the format from which the cluster records the local volumes of its nodes.
+const LocalVolumes = 8
+
 // Settings returns the fields that only the newest format has: the stored ones, and those of requests that set them. A field stands for
 // all fields of the message in it.
 func Settings() Fields {
-	return Fields{}
+	return Fields{
+		NewField[api.Drain]("StopBoundTasks", "drains that stop only the tasks with local data"),
+		NewField[holdfast.Object_LocalVolume]("LocalVolume", "records of local volumes"),
+	}
 }
 
 // NewField returns a row of the table. what names the things that need the field, in the plural, for an error message.

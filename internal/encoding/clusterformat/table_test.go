@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	gogo "github.com/gogo/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"holdfast/api"
@@ -109,7 +108,8 @@ func writeRequests(t *testing.T) (requests []protoreflect.MessageDescriptor) {
 
 func hasRow(field protoreflect.FieldDescriptor) bool {
 	return slices.ContainsFunc(clusterformat.Settings(), func(f clusterformat.Field) bool {
-		message := gogo.MessageName(reflect.New(f.Message).Interface().(gogo.Message))
-		return message == string(field.ContainingMessage().FullName()) && strings.EqualFold(f.Name, field.JSONName())
+		// The field of a oneof has a struct of its own, such as Object_LocalVolume.
+		message, _, _ := strings.Cut(f.Message.Name(), "_"+f.Name)
+		return message == string(field.ContainingMessage().Name()) && strings.EqualFold(f.Name, field.JSONName())
 	})
 }

@@ -20,6 +20,7 @@ func All() []*Kind {
 		Volume(),
 		Release(),
 		Swarm(),
+		LocalVolume(),
 	}
 }
 
@@ -58,3 +59,8 @@ func Release() *Kind { return describe(holdfast.Kind_KIND_RELEASE, "release", re
 
 // Swarm returns the kind "swarm".
 func Swarm() *Kind { return describe(holdfast.Kind_KIND_SWARM, "swarm", swarm()) }
+
+// LocalVolume returns the kind "local-volume".
+func LocalVolume() *Kind {
+	return describe(holdfast.Kind_KIND_LOCAL_VOLUME, "local-volume", localVolume())
+}

@@ -1,10 +1,10 @@
-// Package localdata says where the slots of a service have the data of their local volumes, and words what they have left behind.
+// Package localdata says which mounts bind the slots of a service to their nodes, and words how the slots wait for those.
 //
-//	if note := localdata.Note(service); note != "" {
-//		fmt.Println(note)
+//	if localdata.HasHomes(&service.Spec) {
+//		homes := localdata.Homes(service, tasks)
 //	}
 //
-// The reconciler decides about homes, and stores Service.LeftData. This package only reads.
+// The scheduler gives a slot its home, and only a user changes it. This package only reads.
 package localdata
 
 import (
@@ -17,67 +17,57 @@ import (
 	"holdfast/api"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/orchestration/taskreason"
 	"holdfast/internal/terminal/display"
 )
 
-// MaxSlot bounds the size of a service: slots with higher numbers forget their home when they are vacated.
+// MaxSlot bounds the size of a service: slots with higher numbers forget their home when they are vacated, and must find their volumes anew.
 const MaxSlot = 1000
 
-// HasHomes reports whether the slots of a service return to the nodes where they ran. Those of a global service never change their nodes.
-func HasHomes(spec *api.ServiceSpec) bool {
-	isGlobal := spec.GetGlobal() != nil || spec.GetGlobalJob() != nil
-	return !isGlobal && (spec.Sticky || task.HasLocalVolume(&spec.Task))
+// IsKept reports whether a mount has data that a task of a service must not start without.
+func IsKept(service *api.ServiceSpec, t *api.TaskSpec, m *api.Mount) bool {
+	return task.IsLocalVolume(m) && (service.Sticky || !servicelabel.IsCache(service, t, m))
 }
 
-// Matters reports whether users must hear of it when a slot of a service leaves its home.
-func Matters(spec *api.ServiceSpec) bool {
-	return HasHomes(spec) && !servicelabel.HasCacheVolumes(spec)
+// Kept returns the mounts for which IsKept holds.
+func Kept(service *api.ServiceSpec, t *api.TaskSpec) (kept []*api.Mount) {
+	for _, m := range t.GetContainer().GetMounts() {
+		if IsKept(service, t, m) {
+			kept = append(kept, m)
+		}
+	}
+	return kept
 }
 
-// Unheard says why a slot waits for a node after a restore, and how to end the wait.
-func Unheard(node string) string {
-	return fmt.Sprintf("the slot's data is on node %s, which has not connected since the cluster was restored or recovered; "+
-		"redirect its engine to a manager, or start without the data: ctl node drain --detach %s", node, display.ShellWord(node))
+// Binds reports whether a task of a service runs only at the home of its slot. The slots of a global service never change their nodes.
+func Binds(service *api.ServiceSpec, t *api.TaskSpec) bool {
+	isGlobal := service.GetGlobal() != nil || service.GetGlobalJob() != nil
+	return !isGlobal && (service.Sticky || len(Kept(service, t)) > 0)
 }
 
-// Heritable returns the local volumes that a service with another name can use as well. A template can make a volume the service's own.
-func Heritable(spec *api.TaskSpec) []string {
-	return slices.DeleteFunc(task.LocalVolumes(spec), func(name string) bool {
-		return strings.Contains(name, ".Service.Name") || strings.Contains(name, ".Service.ID") ||
-			strings.Contains(name, ".Task.Name") || strings.Contains(name, ".Task.ID")
-	})
-}
+// HasHomes reports whether the slots of a service wait for the nodes that have their data.
+func HasHomes(spec *api.ServiceSpec) bool { return Binds(spec, &spec.Task) }
 
-// InCommon returns how many of the heritable volumes of another service a spec uses.
-func InCommon(spec *api.TaskSpec, volumes []string) int {
-	return len(slices.DeleteFunc(Heritable(spec), func(name string) bool { return !slices.Contains(volumes, name) }))
-}
-
-// HomeOf returns the home that a task stores, or else the node on which it has run. The ID is empty if there is neither.
+// HomeOf returns the home of a task's slot. The ID is empty if there is none. The task of another orchestrator is at home where it has run.
 func HomeOf(t *api.Task) *api.SlotHome {
 	home := &api.SlotHome{Slot: t.Slot, NodeID: t.SlotState.GetHome(), Hostname: t.SlotState.GetHomeHostname()}
-	if hasRun := t.RunningAt != nil || task.Running(t) || task.Complete(t); home.NodeID == "" && hasRun {
+	if hasRun := t.RunningAt != nil || task.Running(t) || task.Complete(t); t.SlotState == nil && hasRun {
 		home.NodeID = t.NodeID
 	}
 	return home
 }
 
-// Homes returns the homes of all slots of a service up to MaxSlot, also of the vacant ones, in the order of the slots.
+// Homes returns the homes of all slots of a service, also of the vacant ones, in the order of the slots.
 func Homes(s *api.Service, tasks []*api.Task) []*api.SlotHome {
 	bySlot := map[uint64]*api.SlotHome{}
 	for _, home := range s.Homes {
 		bySlot[home.GetSlot()] = home
 	}
 	for _, t := range Newest(tasks) {
-		home := HomeOf(t)
-		if home.NodeID == "" { // the slot may be moving, and then its data is still at the home that it has given up
-			former := t.SlotState.GetFormerHome()
-			home.NodeID, home.Hostname = former.GetNodeID(), former.GetHostname()
-		}
-		if home.NodeID != "" && t.Slot <= MaxSlot {
-			bySlot[t.Slot] = home
-		}
+		bySlot[t.Slot] = HomeOf(t)
 	}
+
+	maps.DeleteFunc(bySlot, func(_ uint64, home *api.SlotHome) bool { return home.GetNodeID() == "" })
 	return slices.SortedFunc(maps.Values(bySlot), func(a, b *api.SlotHome) int { return cmp.Compare(a.GetSlot(), b.GetSlot()) })
 }
 
@@ -88,44 +78,45 @@ func Newest(tasks []*api.Task) []*api.Task {
 	return slices.CompactFunc(tasks, func(a, b *api.Task) bool { return a.Slot == b.Slot })
 }
 
-// Left returns the data that the slots of a service have left, and that no user has given up.
-func Left(s *api.Service) []*api.LeftData {
-	if len(s.GetLeftData()) == 0 || servicelabel.HasCacheVolumes(&s.Spec) {
-		return nil
+// NodeName returns what users call a home. That node may have been removed.
+func NodeName(home *api.SlotHome) string { return cmp.Or(home.GetHostname(), home.GetNodeID()) }
+
+// Waits reports whether a task waits for its data. Its status then says where that is.
+func Waits(t *api.Task) bool {
+	return task.Live(t) && t.Status.Reason.GetCode() == taskreason.AwaitsData
+}
+
+// Waiting returns the status of a task whose home cannot run it. refusal and argument are as for taskreason.Words.
+func Waiting(service, node, refusal, argument string) taskreason.Status {
+	accept := "ctl service home --accept " + display.ShellWord(service)
+	wayOut := "to continue without the data: " + accept
+	switch refusal {
+	case taskreason.Down:
+		wayOut = "bring the node back, or if its engine has joined again, use ctl node replace; " + wayOut
+	case taskreason.Drained, taskreason.Paused:
+		wayOut = "activate the node, or " + wayOut
+	case taskreason.Resources:
+		wayOut = "make room on that node, or reserve less"
+	case taskreason.HostPort:
+		wayOut = "free the port on that node, or publish another one"
+	case taskreason.Removed:
+		wayOut = "if another node has a copy, name it with --node; " + wayOut
 	}
-	return slices.DeleteFunc(slices.Clone(s.LeftData), func(d *api.LeftData) bool { return d.GetDecision() == api.LeftData_ACCEPT })
-}
-
-// Slots returns the numbers of the slots that have left some data, in order.
-func Slots(left []*api.LeftData) (slots []uint64) {
-	for _, d := range left {
-		slots = append(slots, d.GetSlot())
-	}
-	return slices.Compact(slots)
-}
-
-// NodeName returns what users call the node on which data was left. That node may have been removed.
-func NodeName(d *api.LeftData) string { return cmp.Or(d.GetHostname(), d.GetNodeID()) }
-
-// IsNamesake reports whether a node has the hostname of the one on which data was left, but is another node. n may be nil.
-func IsNamesake(n *api.Node, d *api.LeftData) bool {
-	return n.GetID() != d.GetNodeID() && d.GetHostname() != "" && n.GetDescription().GetHostname() == d.GetHostname()
-}
-
-// MayHaveAll reports whether all slots run on namesakes of the nodes that they have left. There is then nowhere to go back to.
-func MayHaveAll(left []*api.LeftData) bool {
-	return !slices.ContainsFunc(left, func(d *api.LeftData) bool { return !d.GetOnNamesake() })
-}
-
-// Doubt says that a slot runs on a namesake of the node that had its data.
-func Doubt(s *api.Service, d *api.LeftData) string {
-	return fmt.Sprintf("task %d has started on a new node with the hostname %s; unless that machine has kept its disk, the task runs "+
-		"without its earlier data in %s", d.GetSlot(), NodeName(d), Volumes(&s.Spec))
+	return taskreason.WaitingForData(fmt.Sprintf("its data is on node %s, which is %s; %s", node, taskreason.Words(refusal, argument), wayOut))
 }
 
 // Volumes names what a slot has on its home, such as "the volume data". A sticky service may have only bind mounts.
 func Volumes(spec *api.ServiceSpec) string {
-	switch names := task.LocalVolumes(&spec.Task); len(names) {
+	var names []string
+	for _, m := range Kept(spec, &spec.Task) {
+		names = append(names, m.Source)
+	}
+	return Named(names)
+}
+
+// Named is Volumes for some names.
+func Named(volumes []string) string {
+	switch names := slices.Compact(slices.Sorted(slices.Values(volumes))); len(names) {
 	case 0:
 		return "the files"
 	case 1:
@@ -133,66 +124,4 @@ func Volumes(spec *api.ServiceSpec) string {
 	default:
 		return "the volumes " + strings.Join(names, ", ")
 	}
-}
-
-// Note returns a short text for a list of services if slots have left their data, and otherwise "".
-func Note(s *api.Service) string {
-	left := Left(s)
-	switch slots := Slots(left); {
-	case len(left) == 0:
-		return ""
-	case len(slots) == 1 && MayHaveAll(left):
-		return fmt.Sprintf("task %d may have an empty disk on the new %s: see ctl service home", slots[0], NodeName(left[0]))
-	case MayHaveAll(left):
-		return fmt.Sprintf("%d tasks may have an empty disk: see ctl service home", len(slots))
-	case len(slots) == 1:
-		return fmt.Sprintf("task %d has left its data on %s: see ctl service home", slots[0], NodeName(left[0]))
-	default:
-		return fmt.Sprintf("%d tasks have left their data: see ctl service home", len(slots))
-	}
-}
-
-// Explain says which slots have left their data where, and what a user can do. It names at most limit places.
-func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, limit int) (lines []string) {
-	left := Left(s)
-	if len(left) == 0 {
-		return nil
-	}
-	current := map[uint64]*api.Task{}
-	for _, t := range Newest(tasks) {
-		current[t.Slot] = t
-	}
-	for _, d := range left[:min(len(left), limit)] {
-		lines = append(lines, describe(s, d, current[d.GetSlot()], nodes))
-	}
-	if len(left) > limit {
-		lines = append(lines, fmt.Sprintf("data was left in %d more places", len(left)-limit))
-	}
-	name := display.ShellWord(s.Spec.Annotations.Name)
-	if MayHaveAll(left) {
-		return append(lines, "check the data, and then end this report: ctl service home --accept "+name)
-	}
-	return append(lines, "to go back to that data: ctl service home --back "+name, "to go on without it: ctl service home --accept "+name)
-}
-
-// describe says where a slot has left data. t is the slot's current task, or nil.
-func describe(s *api.Service, d *api.LeftData, t *api.Task, nodes map[string]*api.Node) string {
-	there := NodeName(d)
-	if nodes[d.GetNodeID()] == nil {
-		there += " (which was removed)"
-	}
-	here := nodes[t.GetNodeID()]
-	hostname, hasRun := here.GetDescription().GetHostname(), t != nil && (task.Running(t) || task.Complete(t))
-	isSentBack := d.GetDecision() == api.LeftData_GO_BACK
-	switch {
-	case !isSentBack && (d.GetOnNamesake() || hasRun && IsNamesake(here, d)): // the reconciler may not have stored that yet
-		return Doubt(s, d)
-	case isSentBack || t.GetNodeID() == d.GetNodeID() || IsNamesake(here, d):
-		return fmt.Sprintf("task %d is returning to %s on node %s", d.GetSlot(), Volumes(&s.Spec), NodeName(d))
-	}
-	line := fmt.Sprintf("task %d has left %s on node %s", d.GetSlot(), Volumes(&s.Spec), there)
-	if hostname != "" && hasRun {
-		line += fmt.Sprintf(", and runs without that data on %s; both nodes have data now", hostname)
-	}
-	return line
 }

@@ -8,7 +8,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 )
@@ -17,12 +16,11 @@ import (
 // what Runs does. The tasks must be sorted as by task.Sort.
 func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
-	left := localdata.Explain(s, tasks, nodes, maxReasons)
 	switch {
 	case servicespec.JobWaits(s) && replicas.Running > 0:
-		return slices.Concat(Runs(s), []string{summary(s, tasks, replicas)}, left)
+		return append(Runs(s), summary(s, tasks, replicas))
 	case servicespec.JobWaits(s):
-		return append(Runs(s), left...)
+		return Runs(s)
 	}
 	lines := append([]string{summary(s, tasks, replicas)}, Runs(s)...)
 	if n := clearing(s, tasks); n > 0 {
@@ -45,21 +43,7 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 	if n := count(tasks, stops); n > 0 {
 		lines = append(lines, subject(n, "is", "are")+" stopping")
 	}
-	if len(left) == 0 && localdata.Matters(&s.Spec) {
-		left = leftVolumes(tasks, nodes)
-	}
-	return slices.Concat(lines, Unmoved(tasks), left)
-}
-
-// leftVolumes names the tasks that run on another node than the one that had their data. Their service may have no record of it.
-func leftVolumes(tasks []*api.Task, nodes map[string]*api.Node) (all []string) {
-	for _, t := range tasks {
-		former := t.SlotState.GetLeftVolumeOn()
-		if former != "" && task.Wanted(t) && task.Up(t, nodes[t.NodeID]) && len(all) < maxReasons {
-			all = append(all, fmt.Sprintf("task %d has left its volume on node %s, and runs without that data", t.Slot, former))
-		}
-	}
-	return all
+	return append(lines, Unmoved(tasks)...)
 }
 
 // summary puts the numbers of tasks into words.

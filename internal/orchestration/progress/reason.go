@@ -87,10 +87,6 @@ func causeOf(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*a
 		return ending(t)
 	}
 
-	home := nodes[t.SlotState.GetHome()]
-	if s.Spec.Sticky && task.Unplaced(t) && home.GetStatus().State == api.NodeStatus_DOWN {
-		return awaits(inState(t.Status.State), home, nodes)
-	}
 	if IsPaused(s.UpdateStatus) && t.SlotState.GetWait() == api.SlotState_PREDECESSOR && slices.ContainsFunc(older, task.Live) {
 		return inState(t.Status.State).waiting("for the update to continue, before the previous task is stopped")
 	}
@@ -103,8 +99,8 @@ func whyLost(s *api.Service, t *api.Task, nodes map[string]*api.Node) cause {
 	c := cause{one: "was last reported as " + state, several: "were last reported as " + state}
 
 	switch {
-	case waitsForNode(s, t) && awaitsRestoredNode(s, t, node):
-		return c.because(localdata.Unheard(kinds.Node().Name(node)))
+	case localdata.Waits(t):
+		return c.because(t.Status.Err)
 	case waitsForNode(s, t):
 		return awaits(c, node, nodes)
 	}
@@ -204,6 +200,8 @@ func afterFailure(c cause, t *api.Task, older []*api.Task) cause {
 // waitOf returns why a task waits. Docker's managers do not store that, so for their tasks it is inferred from the predecessor.
 func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.SlotState_Wait {
 	switch {
+	case localdata.Waits(t):
+		return api.SlotState_PLACEMENT
 	case task.Unplaced(t) && t.SlotState.GetWait() != api.SlotState_PREDECESSOR: // that outlasts any delay, but a predecessor frees room
 		return api.SlotState_PLACEMENT
 	case t.SlotState != nil:
@@ -221,12 +219,6 @@ func waitOf(t *api.Task, older []*api.Task, nodes map[string]*api.Node) api.Slot
 // waitsForNode reports whether a task gets no successor while its node is down.
 func waitsForNode(s *api.Service, t *api.Task) bool {
 	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t))
-}
-
-// awaitsRestoredNode reports whether a restore is the only reason why a task waits for its node. Only then does a drain end the wait.
-func awaitsRestoredNode(s *api.Service, t *api.Task, n *api.Node) bool {
-	waitsAnyway := s.Spec.Sticky || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t)
-	return n.GetStatus().Unheard && localdata.Matters(&s.Spec) && !waitsAnyway
 }
 
 // awaits adds that tasks wait for a node. The command names the node by its ID if another one has the same hostname.

@@ -8,6 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/taskreason"
 )
 
 func testNodes() map[string]*api.Node {
@@ -34,7 +36,6 @@ func TestReasons(t *testing.T) {
 	for want, tasks := range map[string][]*api.Task{
 		"": {parse("1 RUNNING RUNNING up an old note", nil), parse("1 SHUTDOWN RUNNING down", nil)},
 		"1 task was last reported as running, " + awaits: {parse("1 RUNNING RUNNING down", nodeDown)},
-		"1 task is pending, " + awaits:                   {parse("1 RUNNING PENDING - no node", &api.SlotState{Home: "down"})},
 		"1 task is ready, " + awaits + "|1 task was last reported as running, but node worker2 is down.": {
 			parse("1 READY READY up", nodeDown), parse("1 SHUTDOWN RUNNING down", nil),
 		},
@@ -71,19 +72,13 @@ func TestManyReasons(t *testing.T) {
 	}
 }
 
-func TestReasonAfterARestore(t *testing.T) {
-	nodes := testNodes()
-	nodes["down"].Status.Unheard = true
+// The removal of its node would not help a task that waits for its data.
+func TestReasonOfATaskWithData(t *testing.T) {
 	waiting := parse("1 RUNNING RUNNING down", &api.SlotState{Wait: api.SlotState_NODE_DOWN})
-	// A drain does not move a sticky slot.
-	for sticky, want := range map[bool]string{false: "ctl node drain --detach worker2", true: "ctl node rm --force worker2"} {
-		s := &api.Service{Spec: api.ServiceSpec{Sticky: sticky}}
-		s.Spec.Task.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{
-			Mounts: []*api.Mount{{Type: api.Mount_VOLUME, Source: "data"}},
-		}}
-		if got := Reason(s, waiting, nil, nodes); !strings.Contains(got, want) {
-			t.Errorf("%q lacks %q", got, want)
-		}
+	localdata.Waiting("db", "worker2", taskreason.Down, "").Set(&waiting.Status)
+	got := Reason(&api.Service{}, waiting, nil, testNodes())
+	if !strings.Contains(got, "ctl service home --accept db") || strings.Contains(got, "node rm") {
+		t.Errorf("got %q", got)
 	}
 }
 

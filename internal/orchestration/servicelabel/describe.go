@@ -17,7 +17,7 @@ func Descriptions() (all []Description) {
 		PromoteAfter:     "A duration. Does not apply to jobs.",
 		RestartMaxDelay:  "A duration",
 		Rebalance:        "`true` or `false`",
-		Sticky:           "`true` or `false`",
+		Sticky:           "`true`, or `false` if the local volumes are caches",
 		Schedule:         "A cron expression. Applies only to jobs.",
 		TimeZone:         "A time zone such as `Europe/Berlin`",
 		Overlap:          "`skip`, `replace` or `wait`",
@@ -26,7 +26,8 @@ func Descriptions() (all []Description) {
 	for _, o := range settings() {
 		all = append(all, Description{o.label, o.flag, values[o.label]})
 	}
-	return append(all, Description{
-		CacheVolumes, "", "`true` if the local volumes are only caches, so that a task may leave them without a report",
-	})
+	return append(all,
+		Description{CacheVolumes, "", "`true` if the local volumes are caches, so that tasks fail over without them"},
+		Description{ShareVolumes, "", "`true` if a task and its successor may write to a local volume at the same time"},
+	)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"holdfast/api"
@@ -21,9 +20,10 @@ func Ignored(spec *api.ServiceSpec) (all []Finding) {
 			all = append(all, Finding{label, why})
 		}
 	}
-	cache := spec.Annotations.Labels[CacheVolumes]
-	if _, err := strconv.ParseBool(cache); err != nil && cache != "" {
-		all = append(all, Finding{CacheVolumes, fmt.Sprintf("%q is neither true nor false", cache)})
+	for _, label := range []string{CacheVolumes, ShareVolumes} {
+		if text := spec.Annotations.Labels[label]; text != "" && !hasValue(text, true) && !hasValue(text, false) {
+			all = append(all, Finding{label, fmt.Sprintf("%q is neither true nor false", text)})
+		}
 	}
 	for _, o := range settings() {
 		text, given := o.text(spec)
@@ -83,5 +83,5 @@ func known() (labels []string) {
 	for _, o := range settings() {
 		labels = append(labels, o.label)
 	}
-	return append(labels, CacheVolumes)
+	return append(labels, CacheVolumes, ShareVolumes)
 }

@@ -37,8 +37,6 @@ const (
 	TimeZone         = "holdfast.schedule.time-zone"
 	Overlap          = "holdfast.schedule.overlap"
 	Suspended        = "holdfast.schedule.suspended"
-	// CacheVolumes has no field. It changes only what is reported, and not what the controllers do.
-	CacheVolumes = "holdfast.cache-volumes"
 )
 
 // setting is a field of a spec that both a label and a flag of ctl can set.

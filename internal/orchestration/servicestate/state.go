@@ -15,7 +15,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 )
@@ -31,7 +30,6 @@ const (
 	Down           State = "down"
 	Degraded       State = "degraded"
 	Crashing       State = "keeps exiting"
-	LeftData       State = "data left behind"
 	Canary         State = "canary"
 	Paused         State = "paused"
 	RollingBack    State = "rolling back"
@@ -60,7 +58,7 @@ func (s State) Level() Level {
 	switch s {
 	case UpdateFailed, RollbackFailed, RunFailed, Down:
 		return Failure
-	case Degraded, Crashing, LeftData:
+	case Degraded, Crashing:
 		return Warning
 	case Canary, Paused, RollingBack, Updating, Starting:
 		return InProgress
@@ -156,8 +154,6 @@ func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
 		return Degraded
 	case short == betweenCrashes:
 		return Crashing
-	case len(localdata.Left(s)) > 0:
-		return LeftData
 	case rollout != "":
 		return rollout
 	case short == starting:

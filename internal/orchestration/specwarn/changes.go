@@ -92,20 +92,45 @@ func without(list, others []string) []string {
 // changedVolumeOptions warns about the settings that an engine reads only when it creates a volume. It shows no values, because the options
 // of a network file system can include a password.
 func changedVolumeOptions(old, spec *api.ServiceSpec) (all []string) {
-	before, inStack := old.Task.GetContainer().GetMounts(), spec.Annotations.Labels[kinds.StackLabel] != ""
-	for _, m := range spec.Task.GetContainer().GetMounts() {
-		i := slices.IndexFunc(before, func(b *api.Mount) bool { return outlivesTasks(b) && b.Source == m.GetSource() })
-		// A stack labels the volumes that it defines. An external one is meant to be used as it is.
-		isExternal := inStack && len(m.GetVolumeOptions().GetLabels()) == 0 && m.GetVolumeOptions().GetDriverConfig().Size() == 0
-		if i < 0 || !outlivesTasks(m) || isExternal {
-			continue
-		}
-		if changed := differingOptions(before[i].VolumeOptions, m.VolumeOptions); changed != "" {
+	for before, m := range sameVolumes(old, spec) {
+		if changed := differingOptions(before.VolumeOptions, m.VolumeOptions); changed != "" {
 			all = append(all, fmt.Sprintf("the volume %s keeps its old %s on each node that has it; "+
 				"give the volume a new name, or remove it from those nodes", m.Source, changed))
 		}
 	}
 	return slices.Compact(all)
+}
+
+// OtherDriver returns the name of a volume to which a spec gives another driver or other driver options than the old spec has, or "".
+func OtherDriver(old, spec *api.ServiceSpec) string {
+	for before, m := range sameVolumes(old, spec) {
+		was, now := before.GetVolumeOptions().GetDriverConfig(), m.GetVolumeOptions().GetDriverConfig()
+		// If the old spec has not defined the volume, the new one may just describe it as it is.
+		differs := differingOptions(&api.Mount_VolumeOptions{DriverConfig: was}, &api.Mount_VolumeOptions{DriverConfig: now}) != ""
+		if differs && !isExternal(old, before) {
+			return m.Source
+		}
+	}
+	return ""
+}
+
+// sameVolumes yields the old and the new mount of each volume that a spec keeps, and defines.
+func sameVolumes(old, spec *api.ServiceSpec) iter.Seq2[*api.Mount, *api.Mount] {
+	return func(yield func(before, now *api.Mount) bool) {
+		before := old.Task.GetContainer().GetMounts()
+		for _, m := range spec.Task.GetContainer().GetMounts() {
+			i := slices.IndexFunc(before, func(b *api.Mount) bool { return outlivesTasks(b) && b.Source == m.GetSource() })
+			if i >= 0 && outlivesTasks(m) && !isExternal(spec, m) && !yield(before[i], m) {
+				return
+			}
+		}
+	}
+}
+
+// isExternal reports whether a volume is meant to be used as it is. A stack labels the volumes that it defines.
+func isExternal(spec *api.ServiceSpec, m *api.Mount) bool {
+	inStack := spec.Annotations.Labels[kinds.StackLabel] != ""
+	return inStack && len(m.GetVolumeOptions().GetLabels()) == 0 && m.GetVolumeOptions().GetDriverConfig().Size() == 0
 }
 
 // outlivesTasks reports whether the successor of a task mounts the same volume.

@@ -18,7 +18,7 @@ func Service(old, spec *api.ServiceSpec) (all []string) {
 		}
 	}
 	add("label %s is ignored: %s", servicelabel.Ignored(spec))
-	add("container label %s is ignored: %s", servicelabel.Misplaced(spec.Task.GetContainer().GetLabels()))
+	add("container label %s is ignored: %s", servicelabel.MisplacedBesideVolumes(spec.Task.GetContainer().GetLabels()))
 	if old != nil {
 		add("label %s %s", servicelabel.Overridden(old, spec))
 	}

@@ -17,6 +17,8 @@ const (
 	MaxVolumes      = "MAX_VOLUMES"
 	VolumeGroup     = "VOLUME_GROUP"
 	Failing         = "FAILING"
+	EarlierCopy     = "EARLIER_COPY"     // the argument is the volume's name
+	OtherSlot       = "OTHER_SLOT"       // the argument is the volume's name
 	Plugin          = "PLUGIN"           // the argument is the type and the name, such as "log fluentd"
 	Topology        = "TOPOLOGY"         // the argument is the volume's name
 	VolumeElsewhere = "VOLUME_ELSEWHERE" // the argument is the volume's name
@@ -52,6 +54,10 @@ func Words(code, argument string) string {
 		return "without enough volumes of the group"
 	case Failing:
 		return "known to fail the tasks of this service"
+	case EarlierCopy:
+		return "holding an earlier copy of the volume " + argument
+	case OtherSlot:
+		return "holding the volume " + argument + " of another slot"
 	case Plugin:
 		return "without the " + strings.Replace(argument, " ", " plugin ", 1)
 	case Topology:

@@ -19,6 +19,7 @@ const (
 	Unscheduled    = "UNSCHEDULED" // it waits for a node or an address, for a reason that Swarm does not have
 	NoEngine       = "NO_ENGINE"
 	NoSuitableNode = "NO_SUITABLE_NODE"
+	AwaitsData     = "AWAITS_DATA" // it waits for the node that has its data, or for a user to name that node
 	Assigned       = "ASSIGNED"
 	NodeRemoved    = "NODE_REMOVED"
 	NeverHealthy   = "NEVER_HEALTHY" // it has exited with code 0, but only because its engine has stopped it
@@ -38,6 +39,11 @@ func (s Status) Set(to *api.TaskStatus) { to.Message, to.Err, to.Reason = s.Mess
 // WaitingForNode is the status of a task that waits for a certain node.
 func WaitingForNode(why string) Status {
 	return Status{Message: waitingForNode, Err: why, Reason: &api.TaskReason{Code: Unscheduled}}
+}
+
+// WaitingForData is the status of a task that cannot run where its data is.
+func WaitingForData(why string) Status {
+	return Status{Message: "waiting for its data", Err: why, Reason: &api.TaskReason{Code: AwaitsData}}
 }
 
 // WaitingForAddress is the status of a task that gets no address in one of its networks.

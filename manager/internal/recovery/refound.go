@@ -63,7 +63,7 @@ func keptServices(tx store.ReadTx) ([]KeptService, error) {
 			return nil, err
 		}
 		k := KeptService{Name: s.Spec.Annotations.Name, Image: s.Spec.Task.GetContainer().GetImage(), Containers: map[string]int{}}
-		k.HasLocalData = localdata.Matters(&s.Spec)
+		k.HasLocalData = localdata.HasHomes(&s.Spec)
 		for t := range tasks {
 			if n := store.Nodes.Get(tx, t.NodeID); n != nil && task.Live(t) {
 				k.Containers[cmp.Or(n.Description.GetHostname(), n.ID)]++
@@ -134,7 +134,6 @@ type refounding struct {
 	store       *store.MemoryStore
 	cluster     *api.Cluster
 	volumes     []*api.Volume
-	nodes       []*api.Node // that slots with local data wait for
 	how         api.Refounding
 	newest      uint64 // highest revision that is known to be used
 	incarnation uint64 // set by begin
@@ -164,9 +163,6 @@ func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...
 			return nil, err
 		}
 		r.Volumes = keptVolumes(s.Root(), r.volumes)
-		if r.nodes, err = rules.NodesAfterRestore(s.Root()); err != nil {
-			return nil, err
-		}
 	}
 	if len(r.Serving) > 0 && !o.Force {
 		return nil, errServing(r.Serving)
@@ -202,15 +198,6 @@ func (r *refounding) image(member holdfast.Peer) (state.Image, error) {
 	changed := []state.Object{r.cluster}
 	for _, v := range r.volumes {
 		changed = append(changed, v)
-	}
-	// A member that keeps its address has lost next to nothing, and the engines find it. One that stays silent is really lost.
-	goesOnInPlace := slices.ContainsFunc(r.store.Applied().Peers, func(p holdfast.Peer) bool {
-		return p.NodeID == member.NodeID && p.Addr == member.Addr
-	})
-	if !goesOnInPlace {
-		for _, n := range r.nodes {
-			changed = append(changed, n)
-		}
 	}
 	return r.store.Refound(r.incarnation, member, changed...)
 }

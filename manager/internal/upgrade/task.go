@@ -33,7 +33,8 @@ type Task struct {
 	Reads  func(raftID uint64) uint32
 	Logger *slog.Logger
 
-	began time.Time // the first run
+	began       time.Time // the first run
+	hasRecorded bool      // recordVolumes has succeeded in this term
 }
 
 // Name implements leader.Task.
@@ -48,8 +49,13 @@ func (t *Task) Signal() <-chan struct{} { return t.Raft.Changed() }
 // Run implements leader.Task.
 func (t *Task) Run(ctx context.Context, _ leader.Changes) (again time.Duration, err error) {
 	c := store.Clusters.Get(t.Store.Root(), t.ClusterID)
-	if c == nil || c.Format >= clusterformat.Newest {
+	if c == nil || t.hasRecorded {
 		return 0, nil
+	}
+	if c.Format >= clusterformat.Newest {
+		err := recordVolumes(asLeader(ctx, "the upgrade records the local volumes"), t.Store)
+		t.hasRecorded = err == nil
+		return 0, err
 	}
 	if t.began.IsZero() {
 		t.began = time.Now()

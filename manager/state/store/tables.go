@@ -75,6 +75,8 @@ var (
 	Volumes    = typed[*api.Volume]()
 	Releases   = typed[*api.Release]()
 	Swarms     = typed[*api.Swarm]()
+
+	LocalVolumes = typed[*api.LocalVolume]()
 )
 
 // Tables returns the tables of all kinds, in the order of their numbers.

@@ -21,8 +21,11 @@ type Confirm struct{ yes bool }
 
 // AddFlag adds --yes.
 func (f *Confirm) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation before changing a Docker swarm that the cluster follows")
+	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 }
+
+// Yes reports whether --yes was given.
+func (f *Confirm) Yes() bool { return f.yes }
 
 // Run calls change. If the cluster follows a Docker swarm, it calls show before, which prints what will change to the given Env and reports
 // whether there is anything, and asks the user. The time for an answer does not count towards --timeout.
@@ -103,6 +106,14 @@ func FollowsSwarm(ctx context.Context, c *client.Client) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// Agree is Ask while a command runs. Its results are those of AskMidway.
+func (e *Env) Agree(ctx context.Context, question string, yes bool) (context.Context, context.CancelFunc, error) {
+	if yes || !e.Streams.InIsTerminal() {
+		return ctx, func() {}, e.Ask(ctx, question, yes)
+	}
+	return e.AskMidway(ctx, question)
 }
 
 // Ask returns nil if the user agrees, or has done so with --yes.

@@ -42,7 +42,7 @@ diff commands exit with 0 for no differences, 1 for differences, 2 for wrong usa
 func layout() commandline.Layout {
 	return commandline.Layout{
 		"ctl": {
-			{Title: "Deploy", Commands: []string{"config", "network", "secret", "service", "stack", "volume"}},
+			{Title: "Deploy", Commands: []string{"config", "local-volume", "network", "secret", "service", "stack", "volume"}},
 			{Title: "Diagnose", Commands: []string{"diff", "release", "task", "ui", "watch"}},
 			{Title: "Cluster", Commands: []string{"cluster", "context", "member", "node", "swarm"}},
 			{Title: "Store", Commands: []string{"extension", "lock", "resource"}},

@@ -40,6 +40,7 @@ func New(env *command.Env) *cobra.Command {
 		service.New(env),
 		network.New(env),
 		volume.New(env),
+		volume.NewLocal(env),
 		resource.New(env),
 		secret.New(env),
 		config.New(env),

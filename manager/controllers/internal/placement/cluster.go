@@ -75,15 +75,6 @@ func (c *cluster) host(id string) *host {
 	return c.hosts[id]
 }
 
-// hostOf returns the host of a home, or that of the node which has taken its place.
-func (c *cluster) hostOf(at origin) *host {
-	engines := func(yield func(*api.Node) bool) { c.engines.Scan(func(h *host) bool { return yield(h.node.Node) }) }
-	if heir := task.Heir(c.host(at.id).node.Node, at.hostname, engines); heir != nil {
-		return c.host(heir.ID)
-	}
-	return c.host(at.id)
-}
-
 // setNode notes a node, which is nil if it was removed. It reports whether that matters for placement.
 func (c *cluster) setNode(id string, n *api.Node) (changed bool) {
 	h := c.host(id)

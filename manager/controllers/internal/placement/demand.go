@@ -34,9 +34,9 @@ type demand struct {
 	plugins     []plugin
 	amounts     []amount
 	networks    []string
-	attached    []*api.Network // those that its spec names
-	shuns       string         // the ID of a node that it gets only if no other will do
-	volumes     *volumeNeed    // set during the turn of a task with cluster volumes
+	attached    []*api.Network              // those that its spec names
+	avoids      map[string]*api.NodeRefusal // by the IDs of the nodes on which it must not start afresh
+	volumes     *volumeNeed                 // set during the turn of a task with cluster volumes
 	// shape is the same for demands that the same nodes refuse, also between services, apart from nodes with a leftover.
 	shape string
 }

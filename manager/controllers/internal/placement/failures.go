@@ -106,9 +106,6 @@ func (f failures) see(v *view, t *api.Task) {
 
 // avoid reports whether such tasks have failed on a node again and again, or could not start there.
 func (f failures) avoid(h *host, d *demand, now time.Time) bool {
-	if h.id == d.shuns {
-		return true
-	}
 	sum := 0
 	for _, one := range f[site{d.version, h.id}] {
 		if !one.counts(now) {

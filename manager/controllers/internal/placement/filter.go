@@ -90,6 +90,9 @@ func (h *host) unfit(d *demand) refusal {
 	if h.node.Spec.Availability == api.NodeSpec_PAUSE {
 		return paused
 	}
+	if why := d.avoids[h.id]; why != nil {
+		return refusal(why.Code).with(why.Argument)
+	}
 	for _, p := range d.plugins {
 		if !hasPlugin(h.node.Description.GetEngine(), p) {
 			return refusal(taskreason.Plugin).with(strings.ToLower(p.kind) + " " + p.name)

@@ -33,6 +33,7 @@ type news struct {
 	freed    map[string]bool // nodes that have got resources or ports back
 	services map[string]bool // that have fewer tasks on a node
 	stopped  bool            // a task on a node is no longer live
+	copies   bool            // a record of a local volume has changed, or a task may have left one
 	volumes  bool            // a cluster volume or its use may have changed
 }
 
@@ -55,7 +56,7 @@ func (n news) concern(g *group) bool {
 	among := func(nodes map[string]bool) bool {
 		return g.wait.forAnyNode && len(nodes) > 0 || nodes[cmp.Or(g.node, g.home.id)]
 	}
-	if g.hasVolumes && (n.volumes || len(n.nodes) > 0) {
+	if g.hasVolumes && (n.volumes || len(n.nodes) > 0) || g.keepsData && n.copies {
 		return true
 	}
 	return among(n.nodes) || g.wait.forRoom && (among(n.freed) || n.services[g.service])
@@ -98,6 +99,9 @@ func (s *summary) follow(v *view) (ok bool, err error) {
 	s.followNetworks(v, nodes)
 	if volumes, _ := store.Volumes.ChangedSince(v.tx, s.revision); len(volumes) > 0 {
 		s.news.volumes = true
+	}
+	if records, _ := store.LocalVolumes.ChangedSince(v.tx, s.revision); len(records) > 0 {
+		s.news.copies = true
 	}
 	seen := map[string]bool{}
 	for _, id := range s.changedTasks(v) {
@@ -150,6 +154,7 @@ func (s *summary) see(v *view, id string, t *api.Task) error {
 	// A pending task has had a claim only because of a decision that was not written.
 	s.news.stopped = s.news.stopped || old.stays && !next.stays && (t == nil || task.Assigned(t))
 	s.news.volumes = s.news.volumes || t == nil || len(task.ClusterMounts(&t.Spec)) > 0
+	s.news.copies = s.news.copies || t == nil || (task.Ended(t) && task.HasLocalVolume(&t.Spec))
 	if p := s.queue.tasks[id]; p != nil {
 		s.queue.remove(p)
 	}
@@ -192,7 +197,7 @@ func (s *summary) wake(v *view) {
 	}
 	watched := len(s.networks)
 	maps.DeleteFunc(s.networks, func(id string, was networkStamp) bool { return v.stampOf(id) != was })
-	if len(s.networks) == watched && len(s.news.nodes) == 0 && len(s.news.services) == 0 && !s.news.volumes {
+	if len(s.networks) == watched && len(s.news.nodes) == 0 && len(s.news.services) == 0 && !s.news.volumes && !s.news.copies {
 		return
 	}
 	changed := func(id string) bool { _, same := s.networks[id]; return !same }

@@ -39,11 +39,11 @@ func TestSuccessorCountsOnItsOldTask(t *testing.T) {
 
 				// No other task gets the room, whichever of the two ends.
 				change(w, store.Tasks, "s.first", rejected)
-				w.want("s.other", "no suitable node")
+				w.want("s.other", "its data is on node a")
 				w.task("s.second", finds, replacing("s.old"))
 				w.want("s.second", "on a")
 				change(w, store.Tasks, "s.old", stopped)
-				w.want("s.other", "no suitable node")
+				w.want("s.other", "its data is on node a")
 			})
 		}
 	}

@@ -1,13 +1,12 @@
 package placement
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/taskreason"
+	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/state/store"
 )
 
@@ -31,6 +30,8 @@ type decision struct {
 // planner makes the decisions of one batch.
 type planner struct {
 	*summary
+	view          *view
+	copies        *copies.Finder
 	now           time.Time
 	volumes       *volumeUse
 	bytes, looked int
@@ -40,7 +41,10 @@ type planner struct {
 
 // plan decides for the next tasks of the queue, and counts them on their nodes.
 func (s *summary) plan(v *view) []decision {
-	p := planner{summary: s, now: v.now, volumes: newVolumeUse(v.tx), refused: map[string]wait{}}
+	p := planner{
+		summary: s, view: v, now: v.now, volumes: newVolumeUse(v.tx), copies: copies.NewFinder(v.tx, s.cluster.node),
+		refused: map[string]wait{},
+	}
 	for g := s.queue.next(); g != nil; g = s.queue.next() {
 		p.turnEnds = min(len(s.decided)+turnTasks, batchTasks)
 		if !p.goesOn() || p.looked >= batchNodes {
@@ -72,46 +76,14 @@ func (p *planner) turn(g *group) lane {
 	switch why, lacks := p.unaddressed[g]; {
 	case lacks:
 		return p.explain(g, wait{Status: taskreason.WaitingForAddress(why.Error())})
-	case g.home.id != "":
-		return p.toHome(g)
+	case p.lacksRecord(g):
+		return p.explain(g, tooManyRecords())
 	case g.node != "":
 		return p.toNode(g)
+	case g.binds:
+		return p.toData(g)
 	case g.succeeds && g.task == "":
 		return p.toBestInstead(g)
-	}
-	return p.toBest(g)
-}
-
-// toHome returns a task to the node that has its data. That counts for more than spread, preferences and failures there.
-func (p *planner) toHome(g *group) lane {
-	h, d := p.cluster.hostOf(g.home), g.demand
-	p.cluster.count(g.promise, -1) // its own room is not in its way
-	now, later := h.refuses(d), h.willRefuse(d)
-	if later != accepted && g.home.incumbent != "" {
-		// The reconciler stops the task that this one replaces, if that makes room. Start-first must not push a slot from its data.
-		taken := p.cluster.setClaim(g.home.incumbent, claim{})
-		later = h.willRefuse(d)
-		p.cluster.setClaim(g.home.incumbent, taken)
-	}
-	p.cluster.count(g.promise, 1)
-	if now != accepted && later == accepted {
-		p.promise(g, d.on(h))
-		reason := fmt.Sprintf("the slot's data is on node %s, which is %s until other tasks have stopped there", h.name(), now)
-		return p.explain(g, wait{Status: taskreason.WaitingForNode(reason), forRoom: true, forAnyNode: h.id != g.home.id})
-	}
-	p.promise(g, claim{})
-	switch {
-	case now == accepted:
-		p.assign(g, h)
-		return blocked
-	case g.sticky && h.isEngine():
-		reason := fmt.Sprintf("the slot is sticky, and is waiting for node %s, which is %s", h.name(), now)
-		mayPassOn := now == down || h.id != g.home.id // any node that joins may be the same machine
-		return p.explain(g, wait{Status: taskreason.WaitingForNode(reason), forRoom: true, forAnyNode: mayPassOn})
-	case g.dataMatters && now == down && h.node.GetStatus().Unheard:
-		return p.explain(g, wait{Status: taskreason.WaitingForNode(localdata.Unheard(h.name())), forRoom: true, forAnyNode: true})
-	case g.lane == returning: // it must not take the room of a task that can return
-		return free
 	}
 	return p.toBest(g)
 }

@@ -25,7 +25,7 @@ type lane int
 
 const (
 	returning lane = iota // it has a home
-	pinned                // the reconciler has chosen its node
+	pinned                // the reconciler has chosen its node, or constraints limit where its data can be
 	free
 	earlier // it keeps an earlier spec, so the canary of its service comes first if there is room for only one
 	blocked // each task says why it waits, and nothing has happened since that may help
@@ -37,7 +37,6 @@ type groupKey struct {
 	specRevision uint64                // of the last change to the spec of the service
 	asks         unique.Handle[string] // the placement and the reservations, since a task need not have a spec version
 	node         string                // the only one that may have them
-	shuns        string                // the home that they are to leave
 	home         origin
 	task         string // the ID of the only task, if no other can take its place
 	hasVolumes   bool
@@ -47,13 +46,12 @@ type groupKey struct {
 // group is pending tasks that get the same answer from each node.
 type group struct {
 	groupKey
-	demand *demand
-	sticky bool
-	// dataMatters is set if its home is worth waiting for after a restore.
-	dataMatters bool
-	yields      bool          // its lane is earlier, and not free
-	tasks       list.List     // of *pending
-	untold      *list.Element // the tasks before this one say why the group waits
+	demand    *demand
+	binds     bool          // its task runs only at the home of its slot
+	keepsData bool          // its tasks have volumes that are recorded
+	yields    bool          // its lane is earlier, and not free
+	tasks     list.List     // of *pending
+	untold    *list.Element // the tasks before this one say why the group waits
 
 	lane  lane
 	place *list.Element // in the lane
@@ -63,13 +61,16 @@ type group struct {
 }
 
 // answersByShape reports whether the nodes that refuse a group are those that refuse any demand with the same shape.
-func (g *group) answersByShape() bool { return !g.hasVolumes && !g.succeeds }
+func (g *group) answersByShape() bool {
+	return !g.hasVolumes && !g.succeeds && len(g.demand.avoids) == 0
+}
 
 // wait is why tasks stay pending.
 type wait struct {
 	taskreason.Status
-	forRoom    bool // it may end when another task does
-	forAnyNode bool // and not only for the node or the home of the group
+	forRoom    bool   // it may end when another task does
+	forAnyNode bool   // and not only for the node or the home of the group
+	home       origin // the node that they wait for from now on, so that no other slot takes it
 }
 
 // sameAs reports whether two waits are equal. Their codes are if their texts are.
@@ -106,7 +107,8 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 		return err
 	}
 	key := groupKey{specRevision: s.Meta.SpecVersion.Index, version: versionOf(t), asks: unique.Make(string(asks)), node: t.NodeID}
-	if at.id != "" {
+	binds := t.Slot != 0 && t.NodeID == "" && localdata.Binds(&s.Spec, &t.Spec)
+	if binds {
 		key.home, key.task = at, t.ID
 	}
 	if len(task.ClusterMounts(&t.Spec)) > 0 {
@@ -117,13 +119,9 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	if key.succeeds && (t.NodeID != "" || task.Unplaced(t)) {
 		key.task = t.ID
 	}
-	if t.SlotState.GetLeavesHome() {
-		key.shuns = t.SlotState.Home
-	}
 	g := q.groups[key]
 	if g == nil {
-		g = &group{groupKey: key, demand: v.demandOf(s, t), sticky: s.Spec.Sticky, dataMatters: localdata.Matters(&s.Spec), lane: blocked}
-		g.demand.shuns = key.shuns
+		g = &group{groupKey: key, demand: v.demandOf(s, t), binds: binds, keepsData: len(localdata.Kept(&s.Spec, &t.Spec)) > 0, lane: blocked}
 		g.yields = s.Spec.Update.GetCanary() > 0 && !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
 		q.groups[key] = g
 	}
@@ -177,7 +175,7 @@ func (q *queue) wake(g *group) {
 	case g.lane != blocked:
 	case g.home.id != "":
 		q.move(g, returning)
-	case g.node != "":
+	case g.node != "", g.binds && len(g.demand.unmet) > 0: // the others that use its volumes can follow it
 		q.move(g, pinned)
 	case g.yields:
 		q.move(g, earlier)

@@ -99,16 +99,6 @@ func TestAssignedAt(t *testing.T) {
 	}
 }
 
-func TestHomeAfterARestore(t *testing.T) {
-	w := newWorld(t, "a", "b")
-	w.service("db", volume("local"))
-	change(w, store.Nodes, "b", func(n *api.Node) { n.Status.State, n.Status.Unheard = api.NodeStatus_DOWN, true })
-	w.task("db.1", home("b"))
-	w.want("db.1", "on node b, which has not connected since")
-	change(w, store.Nodes, "b", func(n *api.Node) { n.Spec.Availability, n.Status.Unheard = api.NodeSpec_DRAIN, false })
-	w.want("db.1", "on a")
-}
-
 func TestHome(t *testing.T) {
 	w := newWorld(t, "a", "b")
 	w.service("db", volume("local"))
@@ -129,12 +119,12 @@ func TestHome(t *testing.T) {
 	w.want("web.1", "on a")
 
 	change(w, store.Nodes, "b", isDown)
-	w.task("db.moves", home("b"))
-	w.want("db.moves", "on a")
+	w.task("db.waits", home("b"))
+	w.want("db.waits", "its data is on node b, which is down")
 	w.task("sticky.1", home("b"))
-	w.want("sticky.1", "sticky, and is waiting for node b, which is down")
+	w.want("sticky.1", "its data is on node b, which is down")
 	remove(w, store.Nodes, "b")
-	w.want("sticky.1", "on a")
+	w.want("sticky.1", "its data is on node b, which is no longer in the cluster")
 }
 
 func TestHomeKeepsRoom(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
@@ -109,11 +110,10 @@ func (b *Balance) takesItsPlace(s *api.Service, old *api.Task, now time.Time) bo
 // successionOf returns the succession from one task to another. isPossible is false if the latter lacks a cluster volume.
 func (b *Balance) successionOf(s *api.Service, old, next *api.Task) (_ succession, isPossible bool) {
 	found := succession{old: old, demand: b.view.demandOf(s, next)}
-	if s.Spec.Sticky || old.Slot == 0 {
-		home := b.cluster.hostOf(origin{id: cmp.Or(old.SlotState.GetHome(), old.NodeID), hostname: old.SlotState.GetHomeHostname()})
-		if home.isEngine() {
-			found.only = home
-		}
+	if home := localdata.HomeOf(old).NodeID; home != "" && localdata.Binds(&s.Spec, &next.Spec) {
+		found.only = b.cluster.host(home)
+	} else if own := b.cluster.host(old.NodeID); old.Slot == 0 && own.isEngine() {
+		found.only = own
 	}
 
 	// Who uses a volume now does not matter, because that may be another waiting update.

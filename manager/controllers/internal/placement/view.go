@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/allocator"
 	"holdfast/manager/state/store"
@@ -68,8 +69,7 @@ type origin struct {
 
 // homeOf returns the home of a pending task. It is empty if the task has none.
 func (v *view) homeOf(s *api.Service, t *api.Task) (found origin, err error) {
-	returns := t.Slot != 0 && (s.Spec.Sticky || task.HasLocalVolume(&t.Spec))
-	if !returns || t.NodeID != "" || t.SlotState.GetLeavesHome() {
+	if t.Slot == 0 || t.NodeID != "" || !localdata.Binds(&s.Spec, &t.Spec) {
 		return found, nil
 	}
 	history, err := store.Tasks.FindAll(v.tx, store.BySlot(t.ServiceID, t.Slot))

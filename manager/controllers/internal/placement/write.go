@@ -9,6 +9,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/taskreason"
 	"holdfast/manager/allocator"
+	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/state/store"
 )
 
@@ -19,7 +20,7 @@ func (s *summary) write(ctx context.Context, to Store, v *view, decisions []deci
 	parts.Write = func(part []decision) error {
 		var w *writer
 		if _, err := to.Update(ctx, func(tx *store.Tx) error {
-			w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), unaddressed: map[*group]error{}}
+			w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), guard: copies.NewGuard(tx), unaddressed: map[*group]error{}}
 			return w.apply(s, part)
 		}); err != nil {
 			return err
@@ -46,6 +47,7 @@ type writer struct {
 	tx          *store.Tx
 	head        *view
 	addresses   *allocator.Allocator
+	guard       *copies.Guard
 	unaddressed map[*group]error
 	stale       bool
 }
@@ -58,11 +60,12 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 		w.stale = true
 		return err
 	}
+	changedRecords, _ := store.LocalVolumes.ChangedSince(w.tx, s.revision)
 	for _, d := range decisions {
 		g := d.task.group
 		service := w.head.service(g.service)
 		unchanged := service != nil && service.Meta.SpecVersion.Index == g.specRevision && store.Tasks.Version(w.tx, d.task.id) == d.task.version
-		if !unchanged || stale[d.host] {
+		if !unchanged || stale[d.host] || g.binds && len(changedRecords) > 0 {
 			w.stale = true
 			continue
 		}
@@ -75,18 +78,28 @@ func (w *writer) apply(s *summary, decisions []decision) error {
 			continue
 		}
 		if d.host == nil {
-			d.wait.Set(&t.Status)
+			d.wait.write(&t)
 		} else if err := w.assign(&t, service, d); isStoreLimit(err) {
 			return err
 		} else if err != nil {
 			w.unaddressed[g] = err
 			continue
+		} else if err := w.giveData(&t, service, d); err != nil {
+			return err
 		}
 		if _, err := store.Tasks.Update(w.tx, &t); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// write says in a task why it waits.
+func (w wait) write(t *api.Task) {
+	w.Set(&t.Status)
+	if w.home.id != "" {
+		settle(t, w.home.id, w.home.hostname)
+	}
 }
 
 // assign gives a task its node, and takes the addresses that both need.

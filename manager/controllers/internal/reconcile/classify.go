@@ -7,7 +7,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
-	"holdfast/manager/state/store"
 )
 
 // classifier is stage 1. It makes a draft of each task, groups the drafts by their slots, and finds the current and the outdated ones.
@@ -30,7 +29,6 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 			if task.Current(t.Task) {
 				s.current = cmp.Or(s.current, t) // the newest comes first, and the others are incumbents
 				t.outdated = c.isOutdated(t)
-				t.isBeingUpdated = t.outdated && !c.wasAway(t, s.current)
 				t.lacksSuccessor = t.outdated && s.rejects(&c.service.Spec.Task)
 			}
 			// The task itself says whether it is exclusive, since that still matters after its service was removed.
@@ -41,18 +39,6 @@ func (c classifier) classify(tasks, namesakes []*api.Task) *slotTable {
 		s.linkOriginal()
 	}
 	return table
-}
-
-// wasAway reports whether the node of a task is down, or has returned since the current task of its slot went to another one.
-func (c classifier) wasAway(t, current *draft) bool {
-	if t.node == nil {
-		return false
-	}
-
-	// After the clock was set back, the times alone would say this of every new task, and each would be dropped as soon as it has a node.
-	hasChanged := t.node.Meta.Version.Index >= current.Meta.CreatedVersion.Index
-	hasReturned := hasChanged && store.Time(t.node.Status.Since).After(store.Time(current.Meta.CreatedAt))
-	return isDown(t.node) || (hasReturned && current.NodeID != "" && current.NodeID != t.NodeID)
 }
 
 // group returns the slots that have any task, in order.
@@ -133,20 +119,9 @@ func (c classifier) acceptPlacement(t *draft, want *api.Placement) bool {
 		return false
 	case t.node == nil: // it is evicted anyway
 		return true
-	case c.cluster.Evicts(t.node, want), c.reopensHome(t, want):
+	case c.cluster.Evicts(t.node, want):
 		return false
 	}
 	t.SlotState.Placement = cmp.Or(want, &api.Placement{})
 	return true
-}
-
-// reopensHome reports whether a new placement lets a slot return to the home from which its task's placement has kept it. A rollback of a
-// wrong constraint must bring the data back, though the task could stay where it is.
-func (c classifier) reopensHome(t *draft, want *api.Placement) bool {
-	n := c.cluster.Node(c.homes.of(t).id)
-	if !c.homes.enabled || n == nil || n.ID == t.NodeID {
-		return false
-	}
-	takesTasks := n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
-	return takesTasks && c.cluster.Matches(n, want) && !c.cluster.Matches(n, t.placement())
 }

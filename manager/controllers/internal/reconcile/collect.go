@@ -17,21 +17,18 @@ type collector struct {
 	wakeTimes    []time.Time
 	watchesNodes bool
 
-	leftData *leftData
-	history  history
-	timers   timers
+	history history
+	timers  timers
 }
 
 func (c collector) collect(table *slotTable) Result {
 	// A home must be stored before the last task that knows it is deleted, or gets another one. So it is written alone, and the next pass
 	// does the rest.
-	if !slices.Equal(c.service.Homes, c.stored.GetHomes()) || c.leftData.hasGrown {
+	if !slices.Equal(c.service.Homes, c.stored.GetHomes()) {
 		withHomes := *c.stored
-		withHomes.Homes, withHomes.LeftData = c.service.Homes, c.leftData.all
+		withHomes.Homes = c.service.Homes
 		return Result{Service: &withHomes}
 	}
-	// The service is written after its tasks, so a record outlasts the need for it.
-	c.service.LeftData = c.leftData.remaining(table)
 
 	var result Result
 	for _, s := range table.all {

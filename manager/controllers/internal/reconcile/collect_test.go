@@ -47,6 +47,5 @@ func TestTimers(t *testing.T) {
 		{"a node is down", scene{"1@a running", nil, with{aIsDownFor(0)}}, noticeDelay},
 		{"and stays so", scene{"1@a running", nil, with{aIsDownFor(time.Hour)}}, OrphanDelay - time.Hour},
 		{"the monitor period", scene{"1@a running young", nil, with{inUpdate}}, 4 * time.Second},
-		{"a new home", scene{"1@b running young home=a", specs{volume}, nil}, stableAfter - time.Second},
 	}, func(p *pass) time.Duration { return max(0, p.collector().timers.find(p.slots).next.Sub(p.clock.now)) })
 }

@@ -112,17 +112,16 @@ func (d decider) decideUnreachable(t *draft) decision {
 		return waitFor(api.SlotState_NODE_DOWN)
 	case task.Running(t.Task): // if the node is back before the successor runs, no container restarts
 		return decision{action: actionHandOver}
-	case d.homes.holdsPlaceAtHome(t):
-		return decision{action: actionHandOver}
 	}
 	return replaceBecause(whyNodeDown)
 }
 
 // decideBound decides about a task that cannot go elsewhere while its node is down.
 func (d decider) decideBound(t *draft) decision {
-	// After a day, other tasks may have its addresses. A job has its own limit, and an exclusive task is never given up.
+	// After a day, other tasks may have its addresses. A job has its own limit, and a task is never given up that its
+	// successor must not join.
 	holdsAddresses := len(t.Networks) > 0
-	mayBeGivenUp := holdsAddresses && !d.spec.isJob() && !d.spec.exclusive()
+	mayBeGivenUp := holdsAddresses && !d.spec.isJob() && !d.spec.exclusive() && !d.homes.isAtHome(t)
 	switch {
 	case !mayBeGivenUp || !d.outages.goneForGood(t.node):
 		return waitFor(api.SlotState_NODE_DOWN)

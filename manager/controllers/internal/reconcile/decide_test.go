@@ -29,8 +29,9 @@ func TestDecider(t *testing.T) {
 		{"the node is down", scene{"1@a running", nil, with{aIsDownFor(0)}}, decision{action: actionHandOver}},
 		{"before the task ran", scene{"1@a starting", nil, with{aIsDownFor(0)}}, replaceBecause(whyNodeDown)},
 		{"a sticky slot", scene{"1@a running", specs{sticky}, with{aIsDownFor(day)}}, nodeDown},
-		{"with an address", scene{"1@a running", specs{sticky}, with{aIsDownFor(day), hasAddress}}, replaceBecause(whyNodeDown)},
-		{"by a wrong clock", scene{"1@a running", specs{sticky}, with{aIsDownFor(day), hasAddress, clockJumped}}, nodeDown},
+		{"with an address", scene{"1@a running", specs{sticky}, with{aIsDownFor(day), hasAddress}}, nodeDown},
+		{"a global task with one", scene{"0@a running", specs{everywhere}, with{aIsDownFor(day), hasAddress}}, replaceBecause(whyNodeDown)},
+		{"by a wrong clock", scene{"0@a running", specs{everywhere}, with{aIsDownFor(day), hasAddress, clockJumped}}, nodeDown},
 		{"a task that runs once", scene{"1@a running", specs{noRestart}, with{aIsDownFor(day), hasAddress}}, abortBecause(whyNodeDown)},
 		{"an exclusive one", scene{"1@a running", specs{never}, with{aIsDownFor(day), hasAddress}}, nodeDown},
 

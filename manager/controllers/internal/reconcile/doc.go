@@ -27,7 +27,7 @@
 // A pass works on drafts, which are copies of the tasks. Service and pass.runService in reconcile.go call these stages in order:
 //
 //	stage                        input        result      files
-//	1. Classify the slots        classifier   slotTable   classify.go, adopt.go, left_data.go
+//	1. Classify the slots        classifier   slotTable   classify.go, adopt.go
 //	2. End handovers             handovers    fate        handover.go
 //	3. Scale                     overtaking   transition  overtake.go
 //	                             replicated   scaling     scale.go
@@ -87,7 +87,7 @@
 //   - Whether an update may stop a task that serves: guard.mayStop, and nowhere else.
 //   - When an incumbent stops: handovers.fateOf. In a stop-first slot, startGate.relieveIncumbents stops it before its successor starts.
 //   - Which slots are updated now, and for how long their old tasks run on: turns.next.
-//   - Which node is the home of a slot: homes.of. When users hear that a slot has left its data: leftData.
+//   - Which node is the home of a slot: homes.of. Whether a successor may overlap on a volume: writers.
 //   - Whether the spec as a whole has worked: package verdict, which pass.updateVerdict asks before stage 7.
 //   - Which spec a new task gets: templates.
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.

@@ -18,8 +18,8 @@ type draft struct {
 	outdated  bool      // the service asks for something else now; set only for current tasks and incumbents
 	deleted   bool
 
-	// isBeingUpdated is set for an outdated task, unless it only loses its slot because its node is or was away.
-	isBeingUpdated bool
+	// hasRival is set for a held task that waits for a task of another service to leave one of its volumes.
+	hasRival bool
 	// lacksSuccessor is set for an outdated task if the engines have rejected the present spec in its slot.
 	lacksSuccessor bool
 	// original is the incumbent whose spec an outdated successor has, or nil.
@@ -54,17 +54,6 @@ func (t *draft) wasRejectedWith(spec *api.TaskSpec) bool {
 func (t *draft) hasRun() bool {
 	return t.RunningAt != nil || task.Running(t.Task) || task.Complete(t.Task)
 }
-
-// inheritedHome returns the home that a task has stored.
-func (t *draft) inheritedHome() home { return home{t.SlotState.Home, t.SlotState.HomeHostname} }
-
-// formerHome returns the home that the slot of a task has given up in order to be spread.
-func (t *draft) formerHome() home {
-	return home{t.SlotState.FormerHome.GetNodeID(), t.SlotState.FormerHome.GetHostname()}
-}
-
-// ownNode returns the node of a task in the form of a home.
-func (t *draft) ownNode() home { return home{t.NodeID, t.node.GetDescription().GetHostname()} }
 
 // endedAt returns when a task has ended. Other controllers do not record that; their tasks hardly change afterwards.
 func (t *draft) endedAt() time.Time { return store.Time(cmp.Or(t.EndedAt, t.Meta.UpdatedAt)) }

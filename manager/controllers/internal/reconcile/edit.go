@@ -17,7 +17,6 @@ type editor struct {
 	rollout   *rollout
 	templates *templates
 	homes     *homes
-	keepers   func() keepers
 	gate      startGate
 	clock     clock
 	nodes     nodes
@@ -96,8 +95,7 @@ func (e *editor) fill(table *slotTable, vacant []task.Slot) {
 			table.all = append(table.all, s)
 		}
 		var state api.SlotState
-		e.homes.set(&state, e.homes.ofVacant(e.service.Homes, s.Number))
-		state.DataUntried = state.Home != "" // the spec may have changed since the slot was vacated
+		e.homes.set(&state, rememberedHome(e.service.Homes, s.Number))
 		// A slot that is added takes no part in the rollout. It begins with a result, so that it neither delays nor fails it.
 		// But after a stop, there is nothing else to judge the update by.
 		if e.rollout.active && !next.earlier && (hasOthers || e.service.Verdict == nil) {
@@ -126,7 +124,6 @@ func (e *editor) restart(s *slot) {
 	next := e.templates.forRestart(s)
 	state := e.inheritance(s, next)
 	e.spec.countAttempt(&state, t, next.spec.Restart)
-	state.LeavesHome = e.homes.triesAnotherNode(t, &state)
 	t.stop("", e.clock)
 	e.create(s, s.NodeID, next, state)
 }
@@ -137,35 +134,16 @@ func (e *editor) retry(s *slot) {
 	inherited := e.inheritance(s, next)
 	t.stop("the update was resumed", e.clock)
 	e.create(s, s.NodeID, next, api.SlotState{
-		Home: inherited.Home, HomeHostname: inherited.HomeHostname, FormerHome: inherited.FormerHome, DataUntried: inherited.DataUntried,
+		Home: inherited.Home, HomeHostname: inherited.HomeHostname,
 		MustStayUp: inherited.MustStayUp, Replaces: inherited.Replaces, Interrupted: inherited.Interrupted,
 	})
-}
-
-// sendHome stops the tasks of a slot, and creates a successor with the home that a user has chosen. A crash loop on the wrong data is
-// no reason to wait, so the successor keeps only the result.
-func (e *editor) sendHome(s *slot) {
-	// The slot gives back its turn in an update that does not get on. With the new spec, it might never serve again.
-	if serving := s.serving(); serving != nil && e.templates.keepsSpec(serving) {
-		s.current = serving
-	}
-
-	t, next := s.current, e.templates.successorOf(s.current)
-	state := api.SlotState{Verdict: e.inheritance(s, next).Verdict, DataUntried: true}
-	e.homes.set(&state, e.homes.of(t))
-	s.stopAllBut(nil, "it goes back to its data", e.clock)
-	e.create(s, "", next, state)
 }
 
 // beginHandover creates a successor for the running task of a slot. Only rebalancing names a target node.
 func (e *editor) beginHandover(s *slot, next *template, target string) {
 	t := s.current
 	t.Moves, t.SlotState.Wait = target != "", api.SlotState_NOTHING
-	state := e.inheritance(s, next)
-	if t.Moves { // it leaves its home on purpose
-		e.homes.giveUp(&state)
-	}
-	e.create(s, cmp.Or(target, s.NodeID), next, state)
+	e.create(s, cmp.Or(target, s.NodeID), next, e.inheritance(s, next))
 }
 
 // finish records that a task has ended for good. It gets SwarmKit's desired state, since tools take all others for busy.
@@ -181,10 +159,6 @@ func (e *editor) finish(t *draft) {
 // create gives a slot a new current task, which starts as soon as it may. An empty nodeID leaves the choice to the scheduler.
 func (e *editor) create(s *slot, nodeID string, from *template, state api.SlotState) {
 	state.Exclusive = e.spec.exclusive()
-	// An old task can outlast many rejected successors, and its node may have become the home meanwhile.
-	if state.Replaces != "" && state.Home != "" && s.serving() != nil {
-		e.homes.set(&state, e.homes.of(s.serving()))
-	}
 	now := e.clock.timestamp()
 	t := &draft{node: e.nodes.Node(nodeID), outdated: from.earlier, Task: &api.Task{
 		Meta:      api.Meta{CreatedAt: now},
@@ -206,9 +180,6 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 	t := s.current
 	var state api.SlotState
 	e.homes.set(&state, e.homes.of(t))
-	if !t.hasRun() {
-		state.FormerHome = t.SlotState.FormerHome
-	}
 
 	state.Interrupted = e.rollout.isInterrupted(t) && !e.rollout.idle()
 	if state.Interrupted {
@@ -217,12 +188,6 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 
 	// A new spec gets a fresh start, on the same data.
 	if t.outdated && !next.earlier {
-		// A forced update lets a slot go to any node if no data is left behind. That is how Swarm's users rebalance a service.
-		forced := e.spec.Task.ForceUpdate > t.Spec.ForceUpdate && !e.rollout.rollback
-		if forced && e.homes.mayBeSpread(t, e.keepers) {
-			e.homes.giveUp(&state)
-		}
-		state.DataUntried = state.Home != ""
 		if e.replacesServer(t) && !e.isMeantToEnd(s) {
 			state.MustStayUp = types.DurationProto(e.rollout.failureWindow())
 		}
@@ -236,7 +201,6 @@ func (e *editor) inheritance(s *slot, next *template) api.SlotState {
 	if s.hungPredecessor(e.clock) == nil {
 		state.Replaces = old.Replaces
 	}
-	state.DataUntried = old.DataUntried && !e.homes.hasUsedData(t)
 	if !e.clock.wasStable(t) {
 		state.Crashes = old.Crashes
 	}

@@ -10,6 +10,7 @@ import (
 type evictions struct {
 	spec    *serviceSpec
 	rollout *rollout
+	homes   *homes
 	clock   clock
 	cluster Cluster
 }
@@ -40,6 +41,9 @@ func (e *evictions) outlastsDrain(t *draft) bool {
 	if e.spec.isJob() {
 		// A job stays until it is done. But without a deadline, one that can be repeated starts over elsewhere, since it may take hours.
 		return e.spec.mustNotRepeat(t) || t.runs() && hasDeadline
+	}
+	if drain := t.node.Spec.Drain; (drain.GetEvict() || drain.GetStopBoundTasks()) && e.homes.isAtHome(t) {
+		return false
 	}
 	// A replicated task stays until a successor takes over. The drainer begins that handover.
 	return t.runs() && e.spec.GetReplicated() != nil && !e.endsForGood(t)

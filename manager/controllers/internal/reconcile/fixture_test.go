@@ -58,6 +58,8 @@ func (f *fixture) Node(id string) *api.Node        { return f.nodes[id] }
 func (f *fixture) MaxSlots(*api.Service) uint64    { return f.maxSlots }
 func (f *fixture) Unsupported(*api.Service) string { return f.unsupported }
 
+func (*fixture) Rival(*api.Task) string { return "" }
+
 func (*fixture) IsVolumeDrained(string) bool { return false }
 
 func (f *fixture) IsAwaitedAsComplete(*api.Service) bool { return f.isAwaited }

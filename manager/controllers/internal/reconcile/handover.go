@@ -35,7 +35,6 @@ type handovers struct {
 	rollout   *rollout
 	templates *templates
 	homes     *homes
-	leftData  *leftData
 	outages   *outages
 	evictions *evictions
 	guard     *guard
@@ -69,15 +68,11 @@ func (h handovers) settle(slots []*slot) {
 
 // reinstate gives a slot back to an incumbent.
 func (h handovers) reinstate(s *slot, incumbent *draft) {
-	if !incumbent.Moves { // the successor of a move has a home as soon as it runs, however briefly
-		h.leftData.add(incumbent, h.homes.of(s.current))
-	}
-
 	// The incumbent may itself be the successor in an update. That handover goes on, since the new spec may yet be rejected.
 	position := slices.Index(s.tasks, incumbent)
 	for i, t := range s.tasks {
 		awaitsIt := t.runs() && isUpdate(t, incumbent) && !tookOver(incumbent)
-		goesOn := i > position && (awaitsIt || h.standsInFor(incumbent, t))
+		goesOn := i > position && awaitsIt
 		if t == incumbent || goesOn {
 			continue
 		}
@@ -91,13 +86,6 @@ func (h handovers) reinstate(s *slot, incumbent *draft) {
 	s.current = incumbent
 }
 
-// standsInFor reports whether a task is away from its home only because that node is down, with an older task on it. Without the older
-// task, the slot would not return to its data when the node does.
-func (h handovers) standsInFor(t, older *draft) bool {
-	olderIsAtHome := h.homes.of(t).id == older.NodeID && t.NodeID != older.NodeID
-	return olderIsAtHome && task.Live(older.Task) && isDown(older.node) && h.homes.holdsPlaceAtHome(older)
-}
-
 // fateOf returns what becomes of an incumbent. It changes nothing.
 func (h handovers) fateOf(s *slot, incumbent *draft) fate {
 	successor := s.current
@@ -108,9 +96,7 @@ func (h handovers) fateOf(s *slot, incumbent *draft) fate {
 		f = reinstated
 	case task.Ended(incumbent.Task):
 		f = h.fateAfterItsEnd(incumbent, successor)
-	case !task.Running(incumbent.Task) && !h.homes.holdsPlaceAtHome(incumbent):
-		f = stops
-	case h.evictions.reason(incumbent) != "", h.homes.isSuperseded(incumbent, successor):
+	case !task.Running(incumbent.Task), h.evictions.reason(incumbent) != "":
 		f = stops
 	case isDown(incumbent.node):
 		f = h.fateOnLostNode(incumbent, successor)
@@ -167,12 +153,6 @@ func (h handovers) fateAfterItsEnd(incumbent, successor *draft) fate {
 	if endedForGood && (task.Complete(incumbent.Task) || task.Held(successor.Task)) {
 		return reinstated
 	}
-	// It has ended while its node was away. The slot is restarted there, with its data.
-	nodeIsBack := incumbent.node != nil && !isDown(incumbent.node) && h.evictions.reason(incumbent) == ""
-	leavesData := task.Assigned(successor.Task) && successor.NodeID != incumbent.NodeID && !h.homes.isSuperseded(incumbent, successor)
-	if nodeIsBack && leavesData && h.homes.holdsPlaceAtHome(incumbent) && h.spec.mayRestart(incumbent) {
-		return reinstated
-	}
 	return stops
 }
 
@@ -184,15 +164,9 @@ func (h handovers) fateOnLostNode(incumbent, successor *draft) fate {
 		return stops
 	}
 	if tookOver(successor) {
-		// An incumbent that has the slot's data stays, so that it gets the slot back if its node returns in time. But the successor has the
-		// same data if the machine has joined again as another node.
-		onSameMachine := h.homes.enabled && h.homes.heirOf(h.homes.of(incumbent)).GetID() == successor.NodeID
-		if h.homes.hasTheData(incumbent) && !onSameMachine {
-			return stays
-		}
 		return stops
 	}
-	// A drain or a move had begun before the node fell silent. But a slot that has settled elsewhere since must keep running there.
+	// A drain or a move had begun before the node fell silent. But a slot that has another home must go there.
 	slotsHome := h.homes.of(successor).id
 	hasMovedOn := slotsHome != "" && slotsHome != incumbent.NodeID
 	if h.outages.boundToNode(incumbent) && !successor.mayRun() && !hasMovedOn {
@@ -224,10 +198,9 @@ func (h handovers) fateOnDrainedNode(incumbent, successor *draft) fate {
 // fateOnUsableNode decides about an incumbent that could run on where it is.
 func (h handovers) fateOnUsableNode(incumbent, successor *draft) fate {
 	rolledBack := successor.outdated && !incumbent.outdated
-	leavesData := h.homes.hasTheData(incumbent) && successor.NodeID != incumbent.NodeID
 	updating := isUpdate(incumbent, successor) && (h.rollout.startsFirst || successor.replaces(incumbent))
 	switch {
-	case rolledBack, leavesData, h.isOvertaken(successor, incumbent):
+	case rolledBack, h.isOvertaken(successor, incumbent):
 		return reinstated
 	case updating && h.isOnProbation(successor, incumbent):
 		return stays

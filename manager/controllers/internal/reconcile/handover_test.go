@@ -44,10 +44,9 @@ func TestLostNodeIsBack(t *testing.T) {
 		spec                  func(*api.ServiceSpec)
 		successor, away, back string
 	}{
-		"no other node":           {plain, "t2 unplaced", "t1 running, t2 ready placement", "t1 running"},
-		"the successor is late":   {plain, "t2@b preparing", "t1 running, t2 running", "t1 running, t2 shutdown"},
-		"the successor runs":      {plain, "t2@b running", "t1 shutdown, t2 running", "t1 shutdown, t2 running"},
-		"the node has the volume": {volume, "t2@b running", "t1 running, t2 running", "t1 running, t2 shutdown"},
+		"no other node":         {plain, "t2 unplaced", "t1 running, t2 ready placement", "t1 running"},
+		"the successor is late": {plain, "t2@b preparing", "t1 running, t2 running", "t1 running, t2 shutdown"},
+		"the successor runs":    {plain, "t2@b running", "t1 shutdown, t2 running", "t1 shutdown, t2 running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, c.spec)
@@ -87,34 +86,6 @@ func TestLostNodeIsBackAndDrained(t *testing.T) {
 				n.Spec.Availability, n.Spec.Drain = api.NodeSpec_DRAIN, &c.drain
 			})
 			f.want(c.back)
-		})
-	}
-}
-
-// After the clock was set back, a node seems to have become ready later than any task was created.
-func TestUpdateLeavesANodeThatIsReadySinceTheFuture(t *testing.T) {
-	for name, c := range map[string]struct {
-		meanwhile []func(*api.Node)
-		want      api.TaskState
-	}{
-		"it was never away": {nil, api.TaskState_READY},
-		"it has returned":   {[]func(*api.Node){down, up}, api.TaskState_SHUTDOWN},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, volume)
-			f.report("t1@a running")
-			f.nodeA(func(n *api.Node) { n.Status.Since = store.Timestamp(f.Now.Add(time.Hour)) })
-
-			f.change(newImage)
-			f.report("t2@b preparing")
-			for _, change := range c.meanwhile {
-				f.pass(time.Second)
-				f.nodeA(change)
-			}
-
-			if got := f.task("t2").DesiredState; got != c.want {
-				t.Errorf("the successor should be %v, want %v: %s", got, c.want, f)
-			}
 		})
 	}
 }
@@ -218,7 +189,6 @@ func TestDrainLimits(t *testing.T) {
 func TestFateOfAnIncumbent(t *testing.T) {
 	const hour = time.Hour
 	lostLongAgo := with{aIsDownFor(hour)}
-	restored := with{aIsDownFor(hour), func(f *fixture) { f.nodes["a"].Status.Unheard = true }}
 	needsItsVolume := func(f *fixture) { f.task("t2").VolumeWait = api.VolumeWait_VOLUME_WAIT_INCUMBENT }
 	runStage(t, []stageCase[fate]{
 		{"an update is on its way", scene{"1@a running old, 1@b starting", specs{startFirst}, nil}, stays},
@@ -230,13 +200,10 @@ func TestFateOfAnIncumbent(t *testing.T) {
 		{"a move takes too long", scene{tasks: "1@a running moves, 1@b ready held"}, reinstated},
 		{"a drain has nowhere to go", scene{"1@a running, 1 unplaced held", nil, with{aIsDrained}}, stays},
 		{"a lost node's slot runs again", scene{"1@a running, 1@b running", nil, with{aIsDownFor(hour)}}, stops},
-		{"but without its data", scene{"1@a running, 1@b running young home=a", specs{volume}, with{aIsDownFor(hour)}}, stays},
 		{"it has newer data", scene{"1@a running, 1@b running home=a", specs{volume}, with{aIsDownFor(hour)}}, stops},
-		{"the node returns too late", scene{"1@a running, 1@b running home=a", specs{volume}, nil}, stops},
+		{"the node returns too late", scene{"1@a running, 1@b running home=a", specs{volume}, nil}, yields},
 		{"a sticky slot loses its node", scene{"1@a running, 1 new held", specs{sticky}, with{aIsDownFor(hour)}}, reinstated},
-		{"a restore waits for the home", scene{"1@a running, 1@b ready held home=a", specs{volume}, restored}, reinstated},
-		{"but not for an earlier home", scene{"1@a running, 1@b ready held home=b", specs{volume}, restored}, stops},
-		{"nor does a slot that became sticky later", scene{"1@a running, 1@b ready held home=b", specs{volume, sticky}, lostLongAgo}, stops},
+		{"a slot waits for its home", scene{"1@a running, 1@b ready held home=a", specs{volume}, lostLongAgo}, reinstated},
 		{"the incumbent has failed", scene{tasks: "1@a failed, 1@b ready held"}, stops},
 		{"it has settled during a drain", scene{"1@a running home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained}}, stays},
 		{"its home was removed", scene{"1@a running young home=b, 1 unplaced held home=b", specs{volume}, with{aIsDrained, bIsGone}}, stays},
@@ -250,47 +217,3 @@ func TestFateOfAnIncumbent(t *testing.T) {
 func bIsGone(f *fixture) { delete(f.nodes, "b") }
 
 func justCreated(f *fixture) { f.task("t2").Meta.CreatedAt = f.ago(0) }
-
-// A slot that has left a lost node keeps the task there as an incumbent, because it has the data.
-func TestPausedUpdateAfterALostNode(t *testing.T) {
-	paused := with{aIsDownFor(time.Hour), inPause}
-	runStage(t, []stageCase[fate]{
-		{"nothing runs", scene{"1@a running old, 1@b failed home=a", specs{volume}, paused}, reinstated},
-		{"the slot runs elsewhere", scene{"1@a running old, 1@b running old home=a, 1@b failed home=a", specs{volume}, paused}, stays},
-	}, func(p *pass) fate {
-		s := p.slots.all[0]
-		return p.handovers().fateOf(s, s.incumbent())
-	})
-}
-
-// The first successor has lost its node together with the old task. When it gets the slot back, the update goes on where it was.
-func TestOldTaskOutlastsTheReturnOfItsSuccessor(t *testing.T) {
-	replacing := func(f *fixture) { f.task("t2").SlotState.Replaces, f.task("t3").SlotState.Replaces = "t1", "t1" }
-	updating := with{rollingOut(api.UpdateStatus_UPDATING), replacing}
-	runStage(t, []stageCase[bool]{
-		{"stop-first", scene{"1@a running old home=a, 1@a assigned held home=a, 1@a assigned held home=a", specs{volume}, updating}, true},
-	}, func(p *pass) bool {
-		s := p.slots.all[0]
-		p.handovers().settle(p.slots.all)
-		return s.current.ID == "t2" && s.serving() != nil
-	})
-}
-
-// The task that stands in for one on a lost node gets the slot back in a rollback. The slot must still return to its data.
-func TestRollbackKeepsThePlaceAtHome(t *testing.T) {
-	const young = "1@a running, 1@b running young home=a, 1@b ready held old home=a"
-	const settled = "1@a running, 1@b running home=a, 1@b ready held old home=a"
-	lost := with{aIsDownFor(time.Minute), inRollback}
-	runStage(t, []stageCase[bool]{
-		{"the home is away", scene{young, specs{volume}, lost}, true},
-		{"the slot has settled elsewhere", scene{settled, specs{volume}, lost}, false},
-		{"there is no volume", scene{young, nil, lost}, false},
-	}, func(p *pass) bool {
-		s := p.slots.all[0]
-		p.handovers().settle(p.slots.all)
-		if s.current.ID != "t2" {
-			t.Errorf("%s has the slot, want t2", s.current.ID)
-		}
-		return s.incumbent() != nil
-	})
-}

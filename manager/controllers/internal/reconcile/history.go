@@ -85,9 +85,9 @@ func (h history) orphan(t *draft) {
 		return
 	}
 	// With replace-after never, nothing may start until the task has reported its end, so it must not look ended. Nor must a task that may
-	// still write to its cluster volumes.
+	// still write to its volumes.
 	exclusive := h.spec.exclusive() || h.serviceRemoved && t.SlotState.Exclusive
-	if exclusive || task.HoldsVolumes(t.Task) {
+	if exclusive || task.HoldsVolumes(t.Task) || t.SlotState.Home == t.NodeID {
 		return
 	}
 	t.Status.State, t.Status.Message, t.Status.Err = api.TaskState_ORPHANED, "given up", "its node has been down for a day"

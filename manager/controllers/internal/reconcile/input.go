@@ -11,7 +11,6 @@ type Input struct {
 	Service *api.Service // nil if it was removed
 	Tasks   []*api.Task
 	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
-	// A service of a stack also has those of the removed services whose local volumes it takes over.
 	Namesakes  []*api.Task
 	Dependency Unmet
 	Cluster    Cluster
@@ -41,6 +40,8 @@ type Cluster interface {
 	Unsupported(s *api.Service) string
 	// IsVolumeDrained reports whether tasks must stop using a cluster volume.
 	IsVolumeDrained(id string) bool
+	// Rival returns why an assigned task must leave one of its mounts to a task of another service for now, or "".
+	Rival(t *api.Task) string
 	// IsAwaitedAsComplete reports whether another service waits for the completion of a service.
 	IsAwaitedAsComplete(s *api.Service) bool
 	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.

@@ -194,7 +194,8 @@ func (j judge) healthCheckNote(t *api.Task) string {
 	before := j.rollout.before.GetTask()
 	sharesVolume := before != nil && task.WriteToSameVolume(&t.Spec, before)
 	_, hasHealthCheck := task.UnhealthyAfter(&t.Spec)
-	if !j.rollout.startsFirst || j.rollout.rollback || !sharesVolume || hasHealthCheck || t.RunningAt == nil {
+	overlaps := j.rollout.startsFirst && j.rollout.status.GetProgress().GetStoppedFirst() == api.UpdateProgress_NO
+	if !overlaps || j.rollout.rollback || !sharesVolume || hasHealthCheck || t.RunningAt == nil {
 		return ""
 	}
 	return "; an old task that shares a volume stops as soon as the new one runs; to keep it until the new one works, add a health check"
@@ -207,6 +208,8 @@ func stoppedFirstNote(why api.UpdateProgress_StoppedFirst) string {
 		return "; old tasks were stopped first, because their host port was not free on any other node"
 	case api.UpdateProgress_HOME:
 		return "; old tasks were stopped first, because the node with their data could not fit both the old and the new task"
+	case api.UpdateProgress_ONLY_WRITER:
+		return "; old tasks were stopped first, so that no local volume had two writers; the label holdfast.share-volumes=true allows that"
 	case api.UpdateProgress_ENDPOINT_MODE:
 		return "; all old tasks were stopped first, because engines cannot mix endpoint modes"
 	default:

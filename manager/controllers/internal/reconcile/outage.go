@@ -1,13 +1,11 @@
 package reconcile
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -102,19 +100,7 @@ func (o *outages) goneForGood(n *api.Node) bool {
 
 // boundToNode reports whether a task waits for its node, however long that is down.
 func (o *outages) boundToNode(t *draft) bool {
-	at := o.homes.of(t)
-	// If the machine has joined again as another node, a sticky slot follows it there.
-	sticks := o.spec.Sticky && at.id == t.NodeID && o.homes.heirOf(at) == nil
 	// A successor could be a second copy, or a second run.
 	mustNotOverlap := t.mayRun() && (o.spec.exclusive() || o.rollout.runsOnce(t))
-	return o.spec.isGlobal() || sticks || mustNotOverlap || o.awaitsDataAfterRestore(t)
-}
-
-// awaitsDataAfterRestore reports whether a task has its data on a node that may only be silent because it has not found the new managers.
-func (o *outages) awaitsDataAfterRestore(t *draft) bool {
-	if !t.node.GetStatus().Unheard || !localdata.Matters(&o.spec.ServiceSpec) {
-		return false
-	}
-	at := cmp.Or(o.homes.of(t), t.ownNode()) // a first task that was starting in the backup may have run ever since
-	return at.id == t.NodeID && o.homes.heirOf(at) == nil
+	return o.spec.isGlobal() || o.homes.isAtHome(t) || mustNotOverlap
 }

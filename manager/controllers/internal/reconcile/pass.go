@@ -14,25 +14,24 @@ type pass struct {
 
 	// These facts stay the same throughout the pass.
 	spec  *serviceSpec
+	homes *homes
 	clock clock
 
 	// These follow from the update status. readRollout makes them again when the judge has changed that.
 	rollout   *rollout
 	templates *templates
-	homes     *homes
 	outages   *outages
 	evictions *evictions
 	guard     *guard
 
 	// These are the drafts that the stages change. The service is empty if it was removed.
-	service  api.Service
-	slots    *slotTable
-	leftData *leftData
+	service api.Service
+	slots   *slotTable
 
 	// Few passes need these, so they are computed on first use.
 	unsupported     func() string
 	hasStarted      func() bool
-	keepers         func() keepers
+	slotsOn         func() map[string]int
 	otherMode       func() []*draft
 	runsEarlierSpec func() bool
 
@@ -52,14 +51,14 @@ func newPass(in Input) *pass {
 	if in.Service != nil {
 		p.service = *in.Service
 	}
+	p.homes = newHomes(p.spec, in.Cluster)
 	p.readRollout()
 	p.slots = p.classifier().classify(in.Tasks, in.Namesakes)
 	p.readSlots()
-	p.leftData = newLeftData(in.Service, p.homes)
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
-	p.keepers = sync.OnceValue(func() keepers { return p.homes.findKeepers(p.slots.occupied()) })
+	p.slotsOn = sync.OnceValue(p.slots.countByNode)
 	p.otherMode = sync.OnceValue(func() []*draft { return tasksWithOtherEndpointMode(p.spec, p.slots.all) })
 	p.runsEarlierSpec = sync.OnceValue(p.slots.runsEarlierSpec)
 	return p
@@ -70,15 +69,14 @@ func (p *pass) readRollout() {
 	cluster := p.in.Cluster
 	p.rollout = newRollout(&p.service, p.spec, p.in.Dependency, p.clock)
 	p.templates = newTemplates(p.in.Service, p.in.Tasks, p.rollout, cluster, p.onlyOldSpecFits)
-	p.homes = newHomes(p.in, p.spec, p.rollout, p.clock)
 	p.outages = newOutages(p.spec, p.rollout, p.homes, p.clock, p.in.Tasks, cluster)
-	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, clock: p.clock, cluster: cluster}
+	p.evictions = &evictions{spec: p.spec, rollout: p.rollout, homes: p.homes, clock: p.clock, cluster: cluster}
 }
 
 // readSlots completes the facts that depend on both the rollout and the classified slots.
 func (p *pass) readSlots() {
 	p.templates.isStable = sync.OnceValue(p.isStable)
-	p.guard = &guard{spec: p.spec, rollout: p.rollout, slots: p.slots, successorFits: p.successorFits}
+	p.guard = &guard{spec: p.spec, rollout: p.rollout, homes: p.homes, slots: p.slots, successorFits: p.successorFits}
 }
 
 // successorFits asks the balancer, and asks again later if the answer is no.

@@ -35,7 +35,6 @@ type rebalancer struct {
 	spec      *serviceSpec
 	rollout   *rollout
 	homes     *homes
-	keepers   func() keepers
 	outages   *outages
 	evictions *evictions
 	balancer  Balancer
@@ -45,7 +44,7 @@ type rebalancer struct {
 
 // next returns the task that moves now. asked is set if a user has asked for rebalancing, and is not if only the spec does.
 func (r rebalancer) next(slots []*slot, asked bool) move {
-	found := r.mobility(slots, asked)
+	found := r.mobility(slots)
 	if found.Obstacle != "" {
 		return move{stillAsked: asked && found.Temporary}
 	}
@@ -66,9 +65,7 @@ func (r rebalancer) next(slots []*slot, asked bool) move {
 }
 
 // mobility returns which tasks may move.
-func (r rebalancer) mobility(slots []*slot, asked bool) (found Mobility) {
-	// Tasks leave their volumes only if somebody has asked for that, and if another slot stays there.
-	mayMove := func(s *slot) bool { return !r.homes.enabled || asked && r.homes.mayBeSpread(s.current, r.keepers) }
+func (r rebalancer) mobility(slots []*slot) (found Mobility) {
 	switch {
 	case r.spec.GetReplicated() == nil:
 		return Mobility{Obstacle: "only the tasks of replicated services can be moved"}
@@ -76,7 +73,7 @@ func (r rebalancer) mobility(slots []*slot, asked bool) (found Mobility) {
 		return Mobility{Obstacle: "the service is sticky"}
 	case len(task.ClusterMounts(&r.spec.Task)) > 0:
 		return Mobility{Obstacle: "its tasks use cluster volumes"}
-	case r.homes.enabled && !slices.ContainsFunc(slots, mayMove):
+	case r.homes.enabled:
 		return Mobility{Obstacle: "its tasks stay with their local volumes"}
 	case r.rollout.paused, r.rollout.held:
 		return Mobility{Obstacle: "its update is paused"}
@@ -89,7 +86,7 @@ func (r rebalancer) mobility(slots []*slot, asked bool) (found Mobility) {
 		if why, temporary := r.unrest(s); why != "" {
 			return Mobility{Obstacle: why, Temporary: temporary}
 		}
-		if s.current.runs() && mayMove(s) {
+		if s.current.runs() {
 			found.Tasks = append(found.Tasks, s.current.Task)
 		}
 	}

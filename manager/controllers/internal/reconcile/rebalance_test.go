@@ -18,7 +18,7 @@ func TestRebalancer(t *testing.T) {
 		{"but not a pause", scene{both, two, with{asked, inPause}}, "nothing"},
 		{"nor a move that has failed", scene{"1@a running moves", nil, with{asked}}, "nothing"},
 		{"tasks stay with their volumes", scene{both, specs{replicas(2), volume}, nil}, "nothing"},
-		{"one is enough on request", scene{both, specs{replicas(2), volume}, with{asked}}, "t2 moves"},
+		{"even on request", scene{both, specs{replicas(2), volume}, with{asked}}, "nothing"},
 	}, func(p *pass) string {
 		switch m := p.rebalancer().next(p.slots.occupied(), p.service.Rebalancing); {
 		case m.slot != nil:

@@ -13,7 +13,6 @@ import (
 func Service(in Input) Result {
 	// Stage 1: group the tasks by their slots, and find the current and the outdated ones.
 	p := newPass(in)
-	p.leftData.notice(p.slots.occupied())
 
 	// Stages 2 to 6 change the drafts of the tasks and of the service.
 	switch {
@@ -108,7 +107,7 @@ func (p *pass) scale() []*slot {
 	plan := p.replicated().plan(p.slots)
 	p.service.Homes = p.homes.remember(p.service.Homes, currentTasks(plan.vacate), plan.highestKept)
 	for _, s := range plan.vacate {
-		s.vacate(p.clock)
+		s.scaleAway(p.clock)
 	}
 	editor.fill(p.slots, plan.fill)
 	return p.slots.occupied()
@@ -118,14 +117,12 @@ func (p *pass) scale() []*slot {
 func (p *pass) advance(slots []*slot) {
 	decider, editor := p.decider(), p.editor()
 	for _, s := range slots {
-		if p.leftData.mustGoBack(s) {
-			editor.sendHome(s)
-		}
 		p.homes.record(s.current)
 		if decider.needsRetry(s) {
 			editor.retry(s)
 		}
 		editor.apply(s, decider.decide(s))
+		p.homes.explain(s)
 	}
 }
 
@@ -199,5 +196,5 @@ func (p *pass) rebalance(slots []*slot) {
 func Movable(in Input) Mobility {
 	p := newPass(in)
 	p.handovers().settle(p.slots.all)
-	return p.rebalancer().mobility(p.slots.occupied(), true)
+	return p.rebalancer().mobility(p.slots.occupied())
 }

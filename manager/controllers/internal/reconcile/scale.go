@@ -22,7 +22,8 @@ type replicated struct {
 	rollout  *rollout
 	hasHomes bool
 	homes    []*api.SlotHome // Service.Homes
-	maxSlots func() int      // up to which the cluster's task limit lets the service grow
+	homeOf   func(*draft) home
+	maxSlots func() int // up to which the cluster's task limit lets the service grow
 	clock    clock
 }
 
@@ -35,7 +36,11 @@ func (r replicated) plan(table *slotTable) scaling {
 	occupied := table.occupied()
 	switch {
 	case len(occupied) > wanted:
-		ranked := r.byWorth(occupied)
+		sorted := r.byWorth
+		if r.hasHomes && !r.spec.isJob() {
+			sorted = r.bySeniority
+		}
+		ranked := sorted(occupied)
 		plan := scaling{vacate: ranked[wanted:]}
 		for _, s := range ranked[:wanted] {
 			plan.highestKept = max(plan.highestKept, s.Number)
@@ -126,6 +131,23 @@ func (r replicated) worthOf(s *slot) worth {
 	return worthStarting
 }
 
+// bySeniority sorts slots with data so that those to keep come first, which is the order in which vacancies fills them. Scaling up and down
+// again must end on the data that it began with, even if that slot does not run at the moment.
+func (r replicated) bySeniority(slots []*slot) []*slot {
+	rank := func(s *slot) int {
+		i, isStored := findHome(r.homes, s.Number)
+		switch {
+		case r.homeOf(s.current).id == "":
+			return 2
+		case isStored && r.homes[i].PassedOver:
+			return 1
+		}
+		return 0
+	}
+	slices.SortFunc(slots, func(a, b *slot) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Number, b.Number)) })
+	return slots
+}
+
 // byWorth sorts slots so that those to keep come first: those that are known to work, then evenly from all nodes, then the lowest numbers.
 func (r replicated) byWorth(slots []*slot) []*slot {
 	type ranked struct {
@@ -140,7 +162,7 @@ func (r replicated) byWorth(slots []*slot) []*slot {
 	better := func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(b.worth, a.worth), cmp.Compare(a.nth, b.nth), cmp.Compare(a.Number, b.Number))
 	}
-	// Slots with data keep the lowest numbers instead, so the same slots stay each time.
+	// The slots of a job with data keep the lowest numbers instead, so the same slots stay each time.
 	if !r.hasHomes {
 		// Each node's best slot comes before any node's second best.
 		slices.SortFunc(all, better)

@@ -3,7 +3,6 @@ package reconcile
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"holdfast/api"
 	"holdfast/internal/orchestration/task"
@@ -49,38 +48,6 @@ func TestHomeIsKept(t *testing.T) {
 			replace(f)
 			if home := f.task("t2").SlotState.Home; home != "b" {
 				t.Errorf("the home is %q", home)
-			}
-		})
-	}
-}
-
-// A slot gives up its home when it begins to move. Until a task has run elsewhere, its data is still only there.
-func TestHomeOfASlotThatIsVacatedAsItMoves(t *testing.T) {
-	for name, c := range map[string]struct {
-		reports        []string
-		home, leftData string
-	}{
-		"the successor is being prepared": {[]string{"t3@b preparing"}, "a", ""},
-		"the old task has stopped":        {[]string{"t3@b ready", "t2 shutdown"}, "a", ""},
-		"the successor has run":           {[]string{"t3@b ready", "t2 shutdown", "t3 running"}, "b", "a"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, volume, replicas(2))
-			f.report("t1@a running", "t2@a running")
-			f.pass(time.Hour)
-			f.Service.Rebalancing = true
-			f.settle()
-			for _, r := range c.reports {
-				f.report(r)
-			}
-
-			f.change(replicas(0))
-
-			if home := rememberedHome(f.Service.Homes, 2).id; home != c.home {
-				t.Errorf("the home is %q, want %q", home, c.home)
-			}
-			if left := list(f.Service.LeftData, (*api.LeftData).GetNodeID); left != c.leftData {
-				t.Errorf("data was left on %q, want %q", left, c.leftData)
 			}
 		})
 	}

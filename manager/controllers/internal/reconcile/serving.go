@@ -3,6 +3,7 @@ package reconcile
 import (
 	"time"
 
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
@@ -14,6 +15,7 @@ const roomPoll = 15 * time.Second
 type guard struct {
 	spec    *serviceSpec
 	rollout *rollout
+	homes   *homes
 	slots   *slotTable
 
 	successorFits func(old *draft) bool // see Balancer.SuccessorFits
@@ -49,6 +51,9 @@ func (g *guard) mayStop(s *slot, old, successor *draft) bool {
 		return false
 	}
 
+	if awaitsOtherNode := successor != nil && localdata.Waits(successor.Task) && successor.SlotState.Home != old.NodeID; awaitsOtherNode {
+		return false
+	}
 	hasNode := successor != nil && task.Assigned(successor.Task)
 	if !hasNode && !g.spec.isGlobal() && !g.successorFits(old) {
 		return false
@@ -82,7 +87,7 @@ func (g *guard) isDown(s *slot) bool {
 	// With a result, the slot has either served again, or has failed without failing the update.
 	hasResult := tried.first != nil
 	// No update can help a slot whose node takes no task.
-	lacksNode := isDown(t.node) || (g.spec.isGlobal() && !takesTasks(t.node))
+	lacksNode := isDown(t.node) || (g.spec.isGlobal() && !takesTasks(t.node)) || g.homes.isUnavailable(t)
 	if !g.rollout.isInterrupted(t) || hasResult || lacksNode {
 		return false
 	}

@@ -11,7 +11,7 @@ import (
 // slotTable holds the slots of a service. It is the result of the classifier.
 type slotTable struct {
 	all []*slot // including the vacant ones that still have history
-	// namesakes are the tasks of removed services with this name or these volumes that may still run, by the NodeID of the slots that wait
+	// namesakes are the tasks of removed services with this name that may still run, by the NodeID of the slots that wait
 	// for them. The slots of a replicated service wait for all of them, under "", since their numbers may have changed.
 	namesakes map[string][]*draft
 }
@@ -93,6 +93,19 @@ func (s *slot) stopAllBut(kept *draft, why string, c clock) {
 func (s *slot) vacate(c clock) {
 	for _, t := range s.tasks {
 		t.remove(c)
+	}
+	s.current = nil
+}
+
+// scaleAway vacates the slot, but keeps the tasks that have ended. An engine deletes the anonymous volumes of a task that is removed, and
+// those may have the only copy of some data.
+func (s *slot) scaleAway(c clock) {
+	for _, t := range s.tasks {
+		if task.Ended(t.Task) {
+			t.stop("", c)
+		} else if task.Wanted(t.Task) {
+			t.remove(c)
+		}
 	}
 	s.current = nil
 }

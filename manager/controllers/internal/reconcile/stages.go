@@ -21,14 +21,14 @@ func (p *pass) handovers() handovers {
 	pastFirstBatch := sync.OnceValue(func() bool { return slices.ContainsFunc(currentTasks(p.slots.occupied()), hasStayedUp) })
 	return handovers{
 		spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, outages: p.outages, evictions: p.evictions, clock: p.clock,
-		leftData: p.leftData, guard: p.guard, pastFirstBatch: pastFirstBatch,
+		guard: p.guard, pastFirstBatch: pastFirstBatch,
 	}
 }
 
 func (p *pass) replicated() replicated {
 	maxSlots := func() int { return count(p.in.Cluster.MaxSlots(p.in.Service)) }
 	return replicated{
-		spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, homes: p.service.Homes, maxSlots: maxSlots, clock: p.clock,
+		homeOf: p.homes.of, spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, homes: p.service.Homes, maxSlots: maxSlots, clock: p.clock,
 	}
 }
 
@@ -65,7 +65,7 @@ func (p *pass) drainer() drainer {
 
 func (p *pass) surveyor() surveyor {
 	return surveyor{
-		rollout: p.rollout, dependency: p.in.Dependency, clock: p.clock, nodes: p.in.Cluster,
+		rollout: p.rollout, homes: p.homes, dependency: p.in.Dependency, clock: p.clock, nodes: p.in.Cluster,
 		verdict: p.service.Verdict, isConfirmed: p.isConfirmed,
 	}
 }
@@ -79,14 +79,14 @@ func (p *pass) turns() turns {
 		return p.in.Balancer.FitsInstead(p.in.Service, t.Task, other.Task, p.clock.now)
 	}
 	return turns{
-		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, hasHomes: p.homes.enabled, fitsInstead: fitsInstead,
+		spec: p.spec, rollout: p.rollout, dependency: p.in.Dependency, homes: p.homes, writers: p.writers(), fitsInstead: fitsInstead,
 		templates: p.templates, guard: p.guard, nodes: p.in.Cluster,
 	}
 }
 
 func (p *pass) rebalancer() rebalancer {
 	return rebalancer{
-		service: p.in.Service, spec: p.spec, rollout: p.rollout, homes: p.homes, keepers: p.keepers, outages: p.outages,
+		service: p.in.Service, spec: p.spec, rollout: p.rollout, homes: p.homes, outages: p.outages,
 		evictions: p.evictions, balancer: p.in.Balancer, clock: p.clock, nodes: p.in.Cluster,
 	}
 }
@@ -94,27 +94,29 @@ func (p *pass) rebalancer() rebalancer {
 func (p *pass) collector() collector {
 	removed := p.in.Service == nil
 	return collector{
-		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes, leftData: p.leftData,
+		stored: p.in.Service, service: &p.service, wakeTimes: p.wakeTimes, watchesNodes: p.watchesNodes,
 		history: history{spec: p.spec, rollout: p.rollout, limit: p.in.HistoryLimit, serviceRemoved: removed, clock: p.clock},
 		timers: timers{
-			spec: p.spec, rollout: p.rollout, homes: p.homes, outages: p.outages, serviceRemoved: removed, catchesUp: p.catchesUp, clock: p.clock,
+			spec: p.spec, rollout: p.rollout, outages: p.outages, serviceRemoved: removed, catchesUp: p.catchesUp, clock: p.clock,
 		},
 	}
 }
 
 func (p *pass) editor() *editor {
 	return &editor{
-		service: p.in.Service, spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes, keepers: p.keepers,
+		service: p.in.Service, spec: p.spec, rollout: p.rollout, templates: p.templates, homes: p.homes,
 		gate: p.startGate(), clock: p.clock, nodes: p.in.Cluster,
 		isAwaitedAsComplete: func() bool { return p.in.Cluster.IsAwaitedAsComplete(p.in.Service) },
 		runsEarlierSpec:     p.runsEarlierSpec,
 	}
 }
 
+func (p *pass) writers() writers { return writers{spec: p.spec, slotsOn: p.slotsOn} }
+
 func (p *pass) startGate() startGate {
 	return startGate{
 		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
 		guard: p.guard, wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
-		clock: p.clock,
+		writers: p.writers(), rival: p.in.Cluster.Rival, clock: p.clock,
 	}
 }

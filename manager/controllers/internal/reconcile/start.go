@@ -13,12 +13,17 @@ import (
 // database is up again, and if that stays away, it runs without it, as it did before. The first tasks wait for as long as it takes.
 const dependencyPatience = time.Minute
 
+// rivalPoll is how often a task looks whether its volume is free. The tasks of other services cause no pass.
+const rivalPoll = time.Second
+
 // startGate decides when a held task may start. Every task passes it, whichever stage has created it.
 type startGate struct {
 	spec       *serviceSpec
 	rollout    *rollout
 	outages    *outages
 	guard      *guard
+	writers    writers
+	rival      func(*api.Task) string // see Cluster.Rival
 	dependency Unmet
 	namesakes  map[string][]*draft // see slotTable.namesakes
 
@@ -40,6 +45,10 @@ func (g startGate) tryStart(s *slot) {
 		return
 	}
 	need := g.dependencyOf(t)
+	if need.Why == "" && task.Assigned(t.Task) {
+		need.Why = g.rival(t.Task)
+		t.hasRival = need.Why != ""
+	}
 	showDependency(t, need)
 
 	wait := g.obstacle(s, need)
@@ -90,6 +99,8 @@ func (g startGate) awaitCopy(s *slot, other *draft) api.SlotState_Wait {
 		return g.awaitUnreachableCopy(s.current, other)
 	case task.Wanted(other.Task): // it is an incumbent, about which relieveIncumbents decides
 		return api.SlotState_NOTHING
+	case g.writers.wouldJoin(s.current, other): // only the report of its end will do
+		return api.SlotState_PREDECESSOR
 	case g.startsFirst(s) && s.incumbent() != nil: // the slot runs two copies anyway
 		return api.SlotState_NOTHING
 	case other.node.GetStatus().Awaited: // the engine is healthy, but has not heard since the takeover that it must stop the task
@@ -110,6 +121,8 @@ func (g startGate) awaitUnreachableCopy(t, other *draft) api.SlotState_Wait {
 	switch {
 	case g.spec.exclusive(), worthWaiting && !g.outages.isLost(other.node):
 		return api.SlotState_NODE_DOWN
+	case task.Assigned(t.Task) && g.writers.wouldJoin(t, other):
+		return api.SlotState_NODE_DOWN
 	case !task.Assigned(t.Task):
 		// A task that may start and has no node could get the lost one when that is back, beside the copy that still runs there.
 		return api.SlotState_PLACEMENT
@@ -118,9 +131,10 @@ func (g startGate) awaitUnreachableCopy(t, other *draft) api.SlotState_Wait {
 }
 
 // startsFirst reports whether the held task of a slot may run beside an incumbent. One that counts on the incumbent's room never may,
-// whatever the update order is now.
+// whatever the update order is now. Nor may a second writer.
 func (g startGate) startsFirst(s *slot) bool {
-	return g.rollout.startsFirst && s.current.SlotState.Replaces == ""
+	wouldJoin := func(other *draft) bool { return g.writers.wouldJoin(s.current, other) }
+	return g.rollout.startsFirst && s.current.SlotState.Replaces == "" && !slices.ContainsFunc(s.tasks, wouldJoin)
 }
 
 // relieveIncumbents stops the tasks that run on in a stop-first slot, once their successor is prepared. So the slot is idle only briefly.

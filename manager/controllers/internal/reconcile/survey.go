@@ -68,6 +68,7 @@ func (s *survey) spareFromCanaries() {
 // surveyor is the part of stage 6 that looks at all slots of a rollout. It changes nothing.
 type surveyor struct {
 	rollout    *rollout
+	homes      *homes
 	dependency Unmet
 	clock      clock
 	nodes      nodes
@@ -136,8 +137,9 @@ func (v surveyor) countStep(found *survey, s standing) {
 	case stepOutdated:
 		found.waiting = append(found.waiting, s.slot)
 	case stepNodeDown:
-		// A slot whose task is still the old one says nothing about the new spec, so the others need not wait for it.
-		if !t.outdated {
+		// A slot whose task is still the old one says nothing about the new spec, so the others need not wait for it. Nor do they wait for
+		// a slot that cannot leave its home.
+		if !t.outdated && !v.homes.isUnavailable(t) {
 			found.busy++
 		}
 	case stepUnplaced: // countUnplaced decides whether it is busy
@@ -225,7 +227,7 @@ type unplacedSlots struct {
 // countUnplaced counts unplaced slots as busy as far as fewer slots run than before the rollout. A service may always have been too large
 // for the cluster, and can still be updated.
 func (v surveyor) countUnplaced(found *survey, standings []standing) (unplaced unplacedSlots) {
-	serving, afterNodeLoss := 0, 0
+	serving, afterNodeLoss, awaitingHome := 0, 0, 0
 	for _, s := range standings {
 		if s.serving() != nil {
 			serving++
@@ -234,12 +236,14 @@ func (v surveyor) countUnplaced(found *survey, standings []standing) (unplaced u
 			continue
 		}
 		unplaced.reason = s.current.Status.Err
-		if s.lostItsNode(v.nodes) {
+		if v.homes.isUnavailable(s.current) {
+			awaitingHome++
+		} else if s.lostItsNode(v.nodes) {
 			afterNodeLoss++
 		}
 	}
 	// If nothing runs, there is no sign that the new spec fits anywhere.
-	blamed := found.steps[stepUnplaced]
+	blamed := found.steps[stepUnplaced] - awaitingHome
 	if serving > 0 {
 		servedBefore := min(count(v.rollout.status.GetProgress().GetIdleSlots()), found.slots)
 		blamed = min(blamed, max(0, servedBefore-serving))
@@ -284,7 +288,10 @@ func (v surveyor) hold(found *survey, standings []standing, unplaced unplacedSlo
 
 // awaitedNode says which node a slot waits for, or returns "".
 func (v surveyor) awaitedNode(s standing) string {
-	if s.step == stepUnplaced && s.lostItsNode(v.nodes) {
+	if t := s.current; s.step == stepOutdated && v.homes.isUnavailable(t) {
+		return fmt.Sprintf("waiting for node %s, which has the data of task %d, and takes no new tasks", v.homes.of(t).hostname, t.Slot)
+	}
+	if s.step == stepUnplaced && (s.lostItsNode(v.nodes) || v.homes.isUnavailable(s.current)) {
 		return "waiting for a node: " + s.current.Status.Err
 	}
 	if s.step != stepNodeDown {

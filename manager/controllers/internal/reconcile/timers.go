@@ -31,7 +31,6 @@ func (w *wakeUp) at(times ...time.Time) {
 type timers struct {
 	spec           *serviceSpec
 	rollout        *rollout
-	homes          *homes
 	outages        *outages
 	serviceRemoved bool
 	catchesUp      bool // outdated tasks are replaced without an update status
@@ -78,8 +77,8 @@ func (ts timers) addNodeTimers(w *wakeUp, t *draft) {
 	if ts.spec.isJob() {
 		w.at(since.Add(ts.outages.jobLossDelay()), since.Add(ts.outages.shortJobLossDelay()))
 	}
-	// Any node that comes back can end a mass outage, and any that joins can take the place of a home.
-	w.onAnyNode = w.onAnyNode || ts.outages.massOutage() || ts.spec.Sticky || t.node.Status.Unheard
+	// Any node that comes back can end a mass outage.
+	w.onAnyNode = w.onAnyNode || ts.outages.massOutage()
 }
 
 // addStartTimers adds the timers of a current task that does not run yet.
@@ -92,6 +91,9 @@ func (ts timers) addStartTimers(w *wakeUp, t *draft) {
 	if t.SlotState.Wait == api.SlotState_DEPENDENCY {
 		w.at(created.Add(dependencyPatience))
 	}
+	if t.hasRival {
+		w.at(ts.clock.now.Add(rivalPoll))
+	}
 	if deadline, applies := ts.clock.startDeadline(t, ts.spec); applies {
 		w.at(deadline)
 	}
@@ -100,12 +102,9 @@ func (ts timers) addStartTimers(w *wakeUp, t *draft) {
 	}
 }
 
-// addRunTimers adds the timers of a current task that is monitored by a rollout, or whose node is about to become its home.
+// addRunTimers adds the timers of a current task that is monitored by a rollout.
 func (ts timers) addRunTimers(w *wakeUp, t *draft) {
 	running, r := store.Time(t.RunningAt), ts.rollout
-	if ts.homes.isSettling(t) {
-		w.at(running.Add(ts.homes.settlingTime()))
-	}
 	if r.paused && r.startsFirst && t.runs() { // see handovers.isOnProbation
 		w.at(running.Add(r.firstTasksPeriod()))
 	}

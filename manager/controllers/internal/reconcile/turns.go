@@ -31,7 +31,8 @@ type turns struct {
 	spec        *serviceSpec
 	rollout     *rollout
 	dependency  Unmet
-	hasHomes    bool
+	homes       *homes
+	writers     writers
 	fitsInstead func(t, other *draft) bool // see Balancer.FitsInstead
 	templates   *templates
 	guard       *guard
@@ -60,6 +61,8 @@ func (ts turns) next(found *survey) (next []turn) {
 		case ts.spec.hasOtherEndpointMode(t) && ts.mayStopAtOnce(s, t):
 			// No new task can start until all of these have ended, so none waits for its turn.
 			next = append(next, turn{slot: s, stoppedFirst: api.UpdateProgress_ENDPOINT_MODE})
+		case t.runs() && ts.homes.isUnavailable(t): // it could not start again, and must not hold up the others
+			continue
 		case room <= 0:
 		case !t.runs() && ts.templates.needsOldSpec(t): // it is about to serve again
 			continue
@@ -94,7 +97,9 @@ func (ts turns) turnOf(s *slot) turn {
 		return turn{slot: s, order: stopsAtOnce}
 	case !ts.rollout.startsFirst, ts.spec.hasOtherEndpointMode(t):
 		return turn{slot: s, order: ts.stopFirstOrder(t)}
-	case ts.hasHomes && ts.spec.needsHostPortOf(t): // on another node, the new task would be away from its data
+	case ts.writers.isAlone(t, &ts.spec.Task):
+		return turn{slot: s, order: ts.stopFirstOrder(t), stoppedFirst: api.UpdateProgress_ONLY_WRITER}
+	case ts.homes.enabled && ts.spec.needsHostPortOf(t): // on another node, the new task would be away from its data
 		return turn{slot: s, order: ts.stopFirstOrder(t), stoppedFirst: api.UpdateProgress_HOST_PORT}
 	}
 	return turn{slot: s, order: startsFirst}
@@ -158,7 +163,7 @@ func (ts turns) repeatStopFirst(slots []*slot) (repeated []turn) {
 			continue
 		}
 		needsHostPort := ts.spec.needsHostPortOf(incumbent)
-		needsHome := ts.hasHomes && successor.SlotState.Home == incumbent.NodeID
+		needsHome := ts.homes.enabled && successor.SlotState.Home == incumbent.NodeID
 		needsTheNode := needsHostPort || needsHome
 		// Nothing is stopped for a successor that would not fit there either.
 		if !needsTheNode || !ts.fitsInstead(successor, incumbent) {

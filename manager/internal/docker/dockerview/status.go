@@ -105,7 +105,7 @@ func reword(s *api.TaskStatus) texts {
 		return texts{scheduling, "no suitable node: " + s.Err}
 	case pending && code == taskreason.NoSuitableNode:
 		return texts{scheduling, noSuitableNode(reason.Refusals, s.Err)}
-	case pending && (code == taskreason.Unscheduled || s.Message == "" || s.Message == "created"): // a new task has SwarmKit's message
+	case pending && (code == taskreason.Unscheduled || code == taskreason.AwaitsData || s.Message == "" || s.Message == "created"):
 		return texts{scheduling, s.Err}
 	case s.State == api.TaskState_ASSIGNED && code == taskreason.Assigned:
 		return texts{"scheduler assigned task to node", s.Err}

@@ -70,6 +70,8 @@ func (e *entry) LogValue() slog.Value {
 		add("top")
 	case b.GetStats() != nil:
 		add("stats")
+	case b.GetFindVolumes() != nil:
+		add("find volumes")
 	default:
 		add("inspect")
 	}

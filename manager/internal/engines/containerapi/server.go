@@ -109,7 +109,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 
 // route serves a call here, or passes it to the manager that can.
 func (s *Server) route(ctx context.Context, peer *stream, e *entry) error {
-	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && local.runsTask(ctx, e.task.ID) {
+	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && e.begin.GetFindVolumes() == nil && local.runsTask(ctx, e.task.ID) {
 		return e.during(func() error { return local.perform(ctx, peer, e) })
 	}
 	manager, err := s.locate(ctx, e.task.NodeID)

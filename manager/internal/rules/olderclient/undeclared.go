@@ -94,9 +94,7 @@ func KeptSlotState(tx *store.Tx, stored, sent *api.SlotState) *api.SlotState {
 	}
 	kept := *sent
 	kept.ServedBefore, kept.Interrupted = stored.ServedBefore, stored.Interrupted
-	kept.MustStayUp, kept.Replaces, kept.FormerHome = stored.MustStayUp, stored.Replaces, stored.FormerHome
-	kept.HomeHostname, kept.LeftVolumeOn = stored.HomeHostname, stored.LeftVolumeOn
-	kept.DataUntried, kept.LeavesHome = stored.DataUntried, stored.LeavesHome
+	kept.MustStayUp, kept.Replaces, kept.HomeHostname = stored.MustStayUp, stored.Replaces, stored.HomeHostname
 	return &kept
 }
 

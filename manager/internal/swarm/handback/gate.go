@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/model/secretenv"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/constraint"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
@@ -93,17 +92,16 @@ func warnings(tx store.ReadTx) []string {
 		spec := &s.Spec
 		hasSecretVariables := len(secretenv.Of(spec.Task.GetContainer())) > 0
 		for text, applies := range map[string]bool{
-			"its schedule is lost":                                    spec.Schedule != nil,
-			"it has not run yet, and would run now":                   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
-			"its dependencies are lost":                               len(spec.DependsOn) > 0,
-			"its slots no longer stay on their nodes":                 spec.Sticky,
-			"the record of the data that its tasks have left is lost": len(localdata.Left(s)) > 0,
-			"its node loss policy is lost":                            spec.NodeLoss != nil,
-			"its tasks are no longer rebalanced":                      spec.Rebalance,
-			"its deadlines are lost":                                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
-			"its updates no longer have canaries":                     spec.Update.GetCanary() > 0,
-			"its restart delay no longer grows":                       spec.RestartMaxDelay != nil,
-			"Docker continues its update":                             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+			"its schedule is lost":                    spec.Schedule != nil,
+			"it has not run yet, and would run now":   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
+			"its dependencies are lost":               len(spec.DependsOn) > 0,
+			"its slots no longer stay on their nodes": spec.Sticky,
+			"its node loss policy is lost":            spec.NodeLoss != nil,
+			"its tasks are no longer rebalanced":      spec.Rebalance,
+			"its deadlines are lost":                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"its updates no longer have canaries":     spec.Update.GetCanary() > 0,
+			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
+			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
 			"it has secrets as variables, so Docker can neither update it nor start new tasks until you remove those": hasSecretVariables,
 

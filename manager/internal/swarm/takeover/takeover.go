@@ -21,6 +21,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
+	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/follow"
 	"holdfast/manager/internal/auth/clusterkeys"
@@ -49,6 +50,8 @@ type Plan struct {
 	Managers                 []string
 	Nodes, Services, Running int
 	Findings                 []Finding
+	// Bound has the names of the services that will wait for the nodes with their data, instead of failing over.
+	Bound []string
 	// Addr is the HOST:PORT at which all nodes must reach the new manager. ManagerAddrs are those of the swarm's managers.
 	Addr         string
 	ManagerAddrs []string
@@ -194,6 +197,12 @@ func (a *attempt) plan(ctx context.Context) (c converted, g managerengine.Group,
 			p.Running++
 		}
 	}
+	for o := range store.Services.After(tx, "") {
+		if s, _ := o.(*api.Service); localdata.HasHomes(&s.Spec) {
+			p.Bound = append(p.Bound, s.Spec.Annotations.Name)
+		}
+	}
+	slices.Sort(p.Bound)
 	a.Show(p)
 	if err := a.checkAccepted(findings); err != nil {
 		return c, nil, err

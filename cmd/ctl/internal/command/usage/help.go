@@ -47,16 +47,17 @@ func SubjectOf(k *kinds.Kind) string {
 // ExampleOf returns a typical name for an object of a kind, or "" if its commands need no name.
 func ExampleOf(k *kinds.Kind) string {
 	return map[holdfast.Kind]string{
-		holdfast.Kind_KIND_CONFIG:    "site.conf",
-		holdfast.Kind_KIND_EXTENSION: "widget",
-		holdfast.Kind_KIND_NETWORK:   "backend",
-		holdfast.Kind_KIND_NODE:      "worker-1",
-		holdfast.Kind_KIND_RELEASE:   "shop.3",
-		holdfast.Kind_KIND_RESOURCE:  "widget/a",
-		holdfast.Kind_KIND_SECRET:    "db-password",
-		holdfast.Kind_KIND_SERVICE:   "web",
-		holdfast.Kind_KIND_TASK:      "x7k2m9qd4tfe",
-		holdfast.Kind_KIND_VOLUME:    "data",
+		holdfast.Kind_KIND_CONFIG:       "site.conf",
+		holdfast.Kind_KIND_EXTENSION:    "widget",
+		holdfast.Kind_KIND_LOCAL_VOLUME: "shop_data",
+		holdfast.Kind_KIND_NETWORK:      "backend",
+		holdfast.Kind_KIND_NODE:         "worker-1",
+		holdfast.Kind_KIND_RELEASE:      "shop.3",
+		holdfast.Kind_KIND_RESOURCE:     "widget/a",
+		holdfast.Kind_KIND_SECRET:       "db-password",
+		holdfast.Kind_KIND_SERVICE:      "web",
+		holdfast.Kind_KIND_TASK:         "x7k2m9qd4tfe",
+		holdfast.Kind_KIND_VOLUME:       "data",
 	}[k.Number]
 }
 

@@ -22,7 +22,6 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
@@ -175,8 +174,6 @@ func (o *Service) Headline() string {
 		return fmt.Sprintf("%s To continue: ctl service promote %s; to abort: ctl service rollback %[2]s", o.previousVersion(), name)
 	case servicestate.Paused:
 		return fmt.Sprintf("%s To continue: ctl service resume %s", o.previousVersion(), name)
-	case servicestate.LeftData:
-		return display.Sentence(localdata.Note(s)) + " " + name
 	case servicestate.RunFailed:
 		reason = progress.Runs(s)[0]
 	case servicestate.UpdateFailed, servicestate.RollbackFailed:

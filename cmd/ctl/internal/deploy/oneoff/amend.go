@@ -15,8 +15,8 @@ import (
 type plan struct {
 	spec         *api.ServiceSpec
 	service      *api.Service // whose settings the job has
+	tasks        []*api.Task  // of that service
 	at           place
-	isShared     bool // other tasks may write to its volumes
 	preference   preference
 	isPreferring bool // the last constraint only expresses the preference
 }
@@ -42,11 +42,6 @@ func (p *plan) amend(t *api.Task, err error) bool {
 
 // resubmit gives a job the amended spec, with which the managers create another task.
 func (r *Runner) resubmit(ctx context.Context, p *plan, jobID string) error {
-	// A job whose task was rejected has not kept the service from starting.
-	if err := r.checkSharing(ctx, p); err != nil {
-		return unplacedError(err.Error())
-	}
-
 	job, err := command.ResolveAs[*api.Service](ctx, r.Client, kinds.Service(), jobID)
 	if err != nil {
 		return err

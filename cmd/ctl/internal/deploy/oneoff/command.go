@@ -1,7 +1,7 @@
 // Package oneoff implements "ctl service run", which runs one command in a new container with the settings of a service.
 //
-// The container belongs to an ordinary job, so the orchestrator has no rule for it. A Runner chooses the node (place.go, prefer.go), checks
-// that no other task writes to the volumes (sharing.go), and derives the job's spec (spec.go, template.go). It then waits for the task
+// The container belongs to an ordinary job, to which the managers give a hold on its mounts. A Runner chooses the node (place.go, prefer.go), and
+// derives the job's spec (spec.go, template.go). It then waits for the task
 // (wait.go, amend.go), prints its output (output.go, streams.go), and removes the job (run.go).
 package oneoff
 
@@ -28,9 +28,9 @@ names, labels, health check, schedule, dependencies or reservations. Templates i
 values, but those in secrets and configs do not. Stored registry credentials are not copied; use --with-registry-auth.
 
 With a local volume, the command runs on the node that has the data. Otherwise it prefers a node of the service's tasks.
-If another task writes to one of its volumes or bind mounts, or is about to, it needs --share-volumes. Without that flag,
-only a rollback can start the service there before the command has ended. It fails if no node accepts it for 10 seconds.
-If a task that writes to the volume is already stopping, the command waits up to 15 seconds for it.
+It holds the volumes and bind mounts that it can write to: no task starts on them until it has ended. It fails if another
+task writes there, or still does after 15 seconds of stopping. With --share-volumes, it takes no hold. It also fails if
+no node accepts it for 10 seconds.
 
 The command has no input and no terminal. Its output is exact, unless the node's disk fills up: it passes through a log
 file there, whatever the service's log driver is. Engine 20.10 drops the final newline if the last line exceeds

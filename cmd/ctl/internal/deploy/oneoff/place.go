@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -54,13 +53,12 @@ func placesOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (al
 	known := map[task.Slot]bool{}
 	if localdata.HasHomes(&s.Spec) {
 		for _, home := range localdata.Homes(s, tasks) {
-			n := cmp.Or(task.Heir(nodes[home.NodeID], home.Hostname, maps.Values(nodes)), nodes[home.NodeID])
-			all = append(all, place{home.Slot, cmp.Or(n.GetID(), home.NodeID), cmp.Or(n.GetDescription().GetHostname(), home.Hostname)})
+			all = append(all, place{home.Slot, home.NodeID, cmp.Or(nodes[home.NodeID].GetDescription().GetHostname(), home.Hostname)})
 			known[task.Slot{Number: home.Slot}] = true
 		}
 	}
 
-	// A global service has no homes, and neither has a slot whose tasks have all crashed while they were starting.
+	// A global service has no homes, and neither has one with caches.
 	for _, t := range tasks {
 		if n := nodes[t.NodeID]; n != nil && !known[task.SlotOf(t)] {
 			all = append(all, place{t.Slot, n.ID, n.Description.GetHostname()})

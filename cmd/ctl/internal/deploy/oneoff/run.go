@@ -17,7 +17,6 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
@@ -106,18 +105,9 @@ func (r *Runner) plan(ctx context.Context, o Options) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if at.nodeID == "" && task.HasLocalVolume(&s.Spec.Task) {
-		r.Env.Notef("warning: no node is known to have %s, so %s may not see what the command writes", localdata.Volumes(&s.Spec), name)
-	}
-	if len(localdata.Left(s)) > 0 {
-		r.Env.Notef("warning: %s has left data on another node; for details: ctl service home %[1]s", name)
-	}
 
-	p := &plan{service: s, at: at, isShared: o.ShareVolumes, preference: r.findPreference(ctx, s, tasks, nodes)}
-	if p.spec, err = jobSpec(s, at, o); err == nil {
-		err = r.checkSharing(ctx, p)
-	}
-	if err != nil {
+	p := &plan{service: s, tasks: tasks, at: at, preference: r.findPreference(ctx, s, tasks, nodes)}
+	if p.spec, err = jobSpec(s, at, o); err != nil {
 		return nil, errkind.Naming(err, "service", name)
 	}
 
@@ -146,12 +136,12 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *inpu
 		}
 	}
 
-	t, err := r.awaitEnd(ctx, job.ID, watch)
+	t, err := r.awaitEnd(ctx, p, job.ID, watch)
 	for p.amend(t, err) {
 		if err = r.resubmit(ctx, p, job.ID); err != nil {
 			break
 		}
-		t, err = r.awaitEnd(ctx, job.ID, watch)
+		t, err = r.awaitEnd(ctx, p, job.ID, watch)
 	}
 
 	var outputErr error
@@ -162,8 +152,8 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *inpu
 	switch {
 	case errors.Is(context.Cause(ctx), Interrupted):
 		return r.stop(context.WithoutCancel(ctx), job)
-	case errors.As(err, new(unplacedError)):
-		if removeErr := r.remove(ctx, job, servicelabel.OneOffFailed+"no node accepted it"); removeErr != nil {
+	case errors.As(err, new(unplacedError)), errkind.Is(err, errkind.Refused):
+		if removeErr := r.remove(ctx, job, servicelabel.OneOffFailed+"it was not allowed to start"); removeErr != nil {
 			return cli.Errors{err, leave(&job.Spec, "the command may still start", removeErr)}
 		}
 		return err

@@ -22,6 +22,7 @@ const (
 	pollInterval = 250 * time.Millisecond
 
 	refusalPatience   = 10 * time.Second // for a task that all nodes refuse
+	holdPatience      = 15 * time.Second // for a task that is stopping, and still writes to a volume of the command
 	placementPatience = 2 * time.Minute  // for a task that waits for the managers, or for a cluster volume
 	nodePatience      = time.Minute      // for a node that does not report
 	managerPatience   = time.Minute      // for managers that do not answer
@@ -33,9 +34,9 @@ type unplacedError string
 func (e unplacedError) Error() string { return "the command cannot be placed: " + string(e) }
 
 // awaitEnd returns the task of a job once it has ended. It calls watch whenever it sees the task, whose node may be nil.
-func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Task, *api.Node)) (*api.Task, error) {
+func (r *Runner) awaitEnd(ctx context.Context, p *plan, jobID string, watch func(*api.Task, *api.Node)) (*api.Task, error) {
 	began := time.Now()
-	lastSeenUp, assigned := began, ""
+	lastSeenUp, lastSeenFree, assigned := began, began, ""
 	for {
 		job, t, node, err := r.observePatiently(ctx, jobID)
 		if err != nil {
@@ -51,6 +52,9 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Tas
 		if t == nil || !task.Lost(t, node) {
 			lastSeenUp = time.Now()
 		}
+		if !lacksHold(t) {
+			lastSeenFree = time.Now()
+		}
 		if t != nil {
 			watch(t, node)
 		}
@@ -62,6 +66,8 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Tas
 			if err := checkPlacement(job, t, time.Since(began)); err != nil {
 				return nil, err
 			}
+		case lacksHold(t) && (time.Since(lastSeenFree) > holdPatience || p.servesOn(t.NodeID)):
+			return nil, errkind.New(errkind.Refused, "the command cannot start, because %s", t.Status.Err)
 		case time.Since(lastSeenUp) > nodePatience:
 			return nil, errkind.New(errkind.UnknownOutcome, "its node %s is down", kinds.Node().Name(node))
 		}
@@ -70,6 +76,17 @@ func (r *Runner) awaitEnd(ctx context.Context, jobID string, watch func(*api.Tas
 			return nil, err
 		}
 	}
+}
+
+// lacksHold reports whether the managers keep a prepared task from starting, because another one has one of its mounts. t may be nil.
+func lacksHold(t *api.Task) bool {
+	return t != nil && t.SlotState.GetWait() == api.SlotState_DEPENDENCY && t.Status.State == api.TaskState_READY && t.Status.Err != ""
+}
+
+// servesOn reports whether the service had a task on a node that was not about to stop. There is no point in waiting for that one.
+func (p *plan) servesOn(nodeID string) bool {
+	isThere := func(t *api.Task) bool { return t.NodeID == nodeID && task.Live(t) && task.Running(t) }
+	return !progress.IsStopped(p.service) && slices.ContainsFunc(p.tasks, isThere)
 }
 
 // observePatiently is observe, but outlasts the restart of the only manager.

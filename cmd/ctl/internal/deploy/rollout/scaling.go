@@ -23,8 +23,14 @@ func (c *scaling) note(t *api.Task) bool {
 		return true
 	}
 
-	if t.Meta.CreatedVersion.Index < c.revision {
-		c.kept[t.Slot] = t.DesiredState != api.TaskState_REMOVE
+	// A slot that an earlier scaling has vacated keeps its ended tasks, and they no longer change.
+	_, isKnown := c.kept[t.Slot]
+	switch wasInUse := task.Current(t) || t.Meta.Version.Index >= c.revision; {
+	case t.Meta.CreatedVersion.Index >= c.revision:
+	case t.DesiredState == api.TaskState_REMOVE:
+		c.kept[t.Slot] = false
+	case wasInUse && !isKnown:
+		c.kept[t.Slot] = true
 	}
 	return !c.kept[t.Slot]
 }

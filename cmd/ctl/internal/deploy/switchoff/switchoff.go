@@ -30,8 +30,11 @@ type Change struct{ Before, After *api.ServiceSpec }
 
 // AddFlag adds --yes.
 func (f *Flag) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation before a constraint stops a global service on all nodes")
+	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
 }
+
+// Yes reports whether --yes was given.
+func (f *Flag) Yes() bool { return f.yes }
 
 // Asks reports whether Confirm would ask about a change that switches a service off.
 func (f *Flag) Asks(env *command.Env) bool { return !f.yes && env.Streams.InIsTerminal() }

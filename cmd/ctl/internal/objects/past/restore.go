@@ -12,10 +12,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/localdata"
 )
 
 // AfterRestore lets the command "restore" continue after the write. The zero value ends the command there.
@@ -64,6 +63,12 @@ func RunRestore(
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return err
 	}
+	ctx, cancel, err := volumecheck.Confirm(ctx, env, replacedVolumes(ctx, c, r), confirm.Yes())
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
 	explains := env.HumanOutput() && !r.Rollback
 	return confirm.Run(ctx, env, c, func(preview *command.Env) (bool, error) {
 		explains = false
@@ -79,6 +84,26 @@ func RunRestore(
 		noteChanges(ctx, env, c, k, before.Object.Value())
 		return nil
 	})
+}
+
+// replacedVolumes returns the volumes of a service that a restore would replace with others. If that cannot be found out, the restore fails
+// too, and says why.
+func replacedVolumes(ctx context.Context, c *client.Client, r *holdfast.Restore) []string {
+	if r.Kind != holdfast.Kind_KIND_SERVICE {
+		return nil
+	}
+	before, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: r.Kind, ID: r.ID})
+	if err != nil || len(before.Object.GetService().Spec.Task.GetContainer().GetMounts()) == 0 {
+		return nil
+	}
+
+	planned, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{
+		{Op: &holdfast.Operation_Restore{Restore: r}}, {Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}},
+	}})
+	if err != nil {
+		return nil
+	}
+	return volumecheck.Replaced(&before.Object.GetService().Spec, &planned.Objects[0].GetService().Spec)
 }
 
 // noteChanges says what a restore has changed in an object that existed. The word does not suggest that it replaces anything.
@@ -162,11 +187,6 @@ func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.K
 		}
 		if !isExplained(r, s) {
 			warnOfFailedVersion(ctx, env, c, s, r.Number)
-		}
-		departure.Warn(ctx, env, c, s.ID, &s.Spec)
-		if wasRestored(s) && localdata.Matters(&s.Spec) && len(s.Homes) == 0 {
-			env.Notef("warning: the managers no longer know which nodes have %s of %s, so its tasks may start without that data; "+
-				"to choose the node, add a constraint", localdata.Volumes(&s.Spec), k.Name(o))
 		}
 	}
 	if v := restored.GetVolume(); v != nil && v.VolumeInfo == nil {

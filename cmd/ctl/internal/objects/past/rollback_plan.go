@@ -7,7 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/departure"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 )
 
@@ -53,7 +53,7 @@ func PlanRollback(ctx context.Context, env *command.Env, c *client.Client, r *ho
 	if !isExplained(r, after) {
 		warnOfFailedVersion(ctx, env, c, after, number)
 	}
-	departure.Warn(ctx, env, c, after.ID, &after.Spec)
+	volumecheck.Warn(env, volumecheck.Replaced(&before.Spec, &after.Spec))
 	return after, PrintRollbackPlan(env, before, after, number)
 }
 

@@ -79,14 +79,8 @@ func NewInspect(env *command.Env, k *kinds.Kind) *cobra.Command {
 // NewRm returns the command that removes objects of a kind. It continues after an error, and prints the removed objects
 // as they were named on the command line.
 func NewRm(env *command.Env, k *kinds.Kind) *cobra.Command {
-	return NewRmAfter(env, k, func(context.Context, *client.Client, string) {})
-}
-
-// NewRmAfter is NewRm, and first calls warn for each object.
-func NewRmAfter(env *command.Env, k *kinds.Kind, warn func(ctx context.Context, c *client.Client, id string)) *cobra.Command {
 	purge := false
 	cmd := NewRmBy(env, k, func(ctx context.Context, c *client.Client, id string) error {
-		warn(ctx, c, id)
 		return Remove(ctx, c, &holdfast.Remove{Kind: k.Number, ID: id, Purge: purge})
 	})
 	if !k.Passing {

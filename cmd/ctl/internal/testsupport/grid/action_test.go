@@ -183,7 +183,7 @@ func (a actor) disturb(action string) {
 			cluster.Locked(func() { cluster.Engine(node).CutOff = false })
 		})
 	case "drain":
-		a.ctl(request{}, "node drain -d "+node, "")
+		a.ctl(request{}, "node drain --yes -d "+node, "")
 		time.Sleep(30 * time.Second)
 		a.ctl(request{}, "node activate "+node, "")
 	case "kill":

@@ -18,10 +18,10 @@ type cause struct {
 type section string
 
 const (
-	data             section = "orchestration.md: Data"
 	verdicts         section = "orchestration.md: Verdicts"
 	rollingUpdates   section = "orchestration.md: Rolling updates"
 	oldTasks         section = "orchestration.md: When old tasks stop"
+	data             section = "orchestration.md: Data"
 	failedUpdates    section = "orchestration.md: When an update fails"
 	serviceRollbacks section = "orchestration.md: Rollbacks of services"
 	pausedUpdates    section = "orchestration.md: Paused and waiting updates"
@@ -108,8 +108,8 @@ func limitsOfUpdates() []cause {
 			costsOneTask := len(v.healthy(v.settled[recovery])) == len(v.healthy(v.of.began))-1
 			return v.wrong == spreads && isResumed && v.story.second == "cut" && costsOneTask
 		}},
-		{"limit: a slot leaves a home that has no room", data, func(v violation) bool {
-			return v.wrong == leavesData && v.story.program == "large" && (v.story.first != "strict" || v.of.wasRefused())
+		{"limit: a slot that waits for its home gets the newest spec, even if that will not fit there", data, func(v violation) bool {
+			return v.wrong == staysDown && v.story.program == "large" && v.story.second == "drain"
 		}},
 	}
 }

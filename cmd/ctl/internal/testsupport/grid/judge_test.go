@@ -213,7 +213,6 @@ func (r *run) served(before time.Time) (numbers []int) {
 func (r *run) mustArrive(c *command) bool {
 	switch {
 	case c.kind != brings, !c.version.isGood(), c.breaksOther, c.phase == setup, r.isOvertaken(c):
-	case c.version.program == "large" && c.wasRefused(): // --strict is there to refuse it
 	case c.phase == first && r.story.second == "kill": // a container that is killed cannot be told from one that crashes
 	case r.story.program == "badjob" && c.Code != 0 && !strings.Contains(c.line, "stack"): // it brings no other migration
 	default:

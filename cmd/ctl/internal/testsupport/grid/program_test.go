@@ -67,13 +67,13 @@ func (v version) memory() int64 {
 }
 
 // isGood reports whether every container of the version stays up.
-func (v version) isGood() bool { return among(v.program, "good", "boot", "large") }
+func (v version) isGood() bool { return among(v.program, "good", "boot") }
 
 // works reports whether the version can serve.
-func (v version) works() bool { return v.isGood() || v.program == "stumble" }
+func (v version) works() bool { return v.isGood() || among(v.program, "stumble", "large") }
 
 // fitsNowhere reports whether no node accepts a task of the version.
-func (v version) fitsNowhere() bool { return among(v.program, "nowhere", "huge") }
+func (v version) fitsNowhere() bool { return among(v.program, "nowhere", "huge", "large") }
 
 // neverStarts reports whether no container of the version gets as far as its program.
 func (v version) neverStarts() bool { return v.fitsNowhere() || among(v.program, "nopull", "badjob") }

@@ -1,7 +1,6 @@
 package week
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +8,7 @@ import (
 	"time"
 )
 
-// These tests follow a database through the commands that part it from its local volume, and those that bring it back.
+// These tests follow a database through the commands that must not part it from its local volume, and those that may.
 
 const volume = " --mount type=volume,src=data,dst=/data "
 
@@ -47,242 +46,212 @@ func (w *world) wantNodes(service, want string) {
 	}
 }
 
-// wantReport checks that all views agree on whether db has left its data.
-func (w *world) wantReport(want bool) {
+func (w *world) wantCode(line, stdin string, code int, words string) {
+	w.t.Helper()
+	if o := w.ctl(line, stdin); o.code != code || !strings.Contains(o.output, words) {
+		w.t.Errorf("ctl %s: want exit code %d and %q, got %d:\n%s", line, code, words, o.code, o.output)
+	}
+}
+
+// wantWait checks that all views agree on whether db waits for its data on n1.
+func (w *world) wantWait(want bool) {
 	w.t.Helper()
 	var metrics strings.Builder
 	if err := w.Manager.WriteMetrics(&metrics); err != nil {
 		w.t.Fatal(err)
 	}
 	isCounted := slices.ContainsFunc(strings.Split(metrics.String(), "\n"), func(line string) bool {
-		return strings.HasPrefix(line, "holdfast_service_slots_without_data{") && !strings.HasSuffix(line, " 0")
+		return strings.HasPrefix(line, "holdfast_service_slots_waiting_for_data{") && strings.Contains(line, `node="n1"`)
 	})
-	for view, reports := range map[string]bool{
-		"ls":      strings.Contains(w.must("service ls"), "left"),
-		"why":     strings.Contains(w.must("service why db"), "has left"),
-		"state":   strings.Contains(w.must("service why db"), "db: data left behind"),
-		"metrics": isCounted,
-	} {
-		if reports != want {
-			w.t.Errorf("%s reports left data: %v, want %v\n%s", view, reports, want, w.must("service why db"))
+	if isCounted != want {
+		w.t.Errorf("the metrics report a wait: %v, want %v", isCounted, want)
+	}
+
+	for _, view := range []string{"service ls", "service why db", "service home db", "service ps --no-trunc db"} {
+		said := strings.Join(strings.Fields(w.ctl(view, "").output), " ")
+		if reports := strings.Contains(said, "its data is on node n1") && strings.Contains(said, "service home --accept db"); reports != want {
+			w.t.Errorf("%s reports a wait: %v, want %v\n%s", view, reports, want, said)
 		}
 	}
 }
 
-func TestEachMoveIsAnnouncedAndReported(t *testing.T) {
-	for name, c := range map[string]struct{ flags, before, command, why string }{
-		"drain":        {"", "", "node drain n1", "drained"},
-		"availability": {"", "", "node update --availability drain n1", "drained"},
-		"node label":   {"--constraint node.labels.bad!=yes", "", "node update --label-add bad=yes n1", "excluded by the constraint"},
-		"constraint":   {"", "", "service update --constraint-add node.id!=n1 db", "excluded by the constraint node.id!=n1"},
-		"paused home":  {"", "node update --availability pause n1", "service update --image db:2-good db", "paused"},
+func TestDatabaseWaitsAndSaysSo(t *testing.T) {
+	const bound = "task db.1 cannot leave node n1, which has the volume data"
+	for name, trouble := range map[string]func(*world){
+		"drain":        func(w *world) { w.wantCode("node drain --yes n1", "", 0, bound) },
+		"forced drain": func(w *world) { w.wantCode("node drain --force n1", "", 0, bound) },
+		"availability": func(w *world) { w.wantCode("node update --availability drain n1", "", 0, bound) },
+		"node label":   func(w *world) { w.must("node update --label-add bad=yes n1") },
+		"removal":      func(w *world) { w.wantCode("node rm --force n1", "", 0, "task db.1 waits for the volume data") },
+		"outage":       func(w *world) { w.Locked(func() { w.Engine("n1").CutOff = true }) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withDatabase(t, c.flags, func(w *world) {
-				if c.before != "" && strings.Contains(w.must(c.before), "warning") {
-					t.Errorf("%s warns", c.before)
-				}
-				said := w.must(c.command)
-				if !strings.Contains(said, "service db: task 1 leaves the volume data on node n1, which is "+c.why) ||
-					!strings.Contains(said, "--sticky") {
-					t.Errorf("the command says: %s", said)
-				}
+			withDatabase(t, "--constraint node.labels.bad!=yes", func(w *world) {
+				w.wantWait(false)
+				trouble(w)
 				time.Sleep(5 * time.Minute)
 				w.Manager.Elect()
-				w.must("service update --image db:3-good db")
-				w.wantNodes("db", "n2")
-				w.wantReport(true)
-				w.must("service home --accept db")
-				time.Sleep(time.Second)
-				w.wantReport(false)
-			})
-		})
-	}
-}
-
-// A task that has no other node waits for its home, so --strict has nothing to refuse.
-func TestStrictAcceptsATaskThatCannotMove(t *testing.T) {
-	const file = `{services: {db: {image: "db:%s", volumes: ["data:/data"], deploy: {placement: {constraints: [%s]}}}}, volumes: {data: {}}}`
-	for name, c := range map[string]struct {
-		before, constraint string
-		canMove            bool
-	}{
-		"a constraint excludes the rest": {before: "node activate n2 n3", constraint: "node.id==n1"},
-		"another node is active":         {before: "node activate n2", constraint: "node.id!=none", canMove: true},
-		"another node may return first":  {before: "node drain n2", constraint: "node.id!=none", canMove: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, setting{})
-				w.must("node drain n2 n3")
-				w.wantOutput("stack deploy -c - shop", fmt.Sprintf(file, "good", c.constraint), "release 1")
-				w.must(c.before)
-				w.must("node update --availability pause n1")
-
-				o := w.ctl("stack deploy --strict --detach -c - shop", fmt.Sprintf(file, "2-good", c.constraint))
-				if (o.code != 0) != c.canMove || strings.Contains(o.output, "leaves") != c.canMove {
-					t.Fatalf("exit code %d: %s", o.code, o.output)
-				}
-
-				time.Sleep(5 * time.Minute)
-				w.must("node activate n1")
 				time.Sleep(time.Minute)
-				w.wantNodes("shop_db", "n1")
+				w.wantWait(true)
+
+				w.wantCode("service home --accept db", "", 2, "task db.1 leaves the volume data on node n1")
+				w.wantWait(true)
+				w.must("service home --accept --yes db")
+				w.wantOutput("service ps db", "", "n2")
+				w.wantWait(false)
 			})
 		})
 	}
 }
 
-func TestHarmlessChangesAreQuiet(t *testing.T) {
-	for flags, command := range map[string]string{
-		"":                                    "service update --image db:2-good --constraint-add node.id!=n2 db",
-		"--sticky":                            "node drain -d n1",
-		"--label holdfast.cache-volumes=true": "node drain n1",
-	} {
-		withDatabase(t, flags, func(w *world) {
-			if said := w.must(command); strings.Contains(said, "warning") {
-				t.Errorf("with %q, %s says: %s", flags, command, said)
-			}
-			time.Sleep(time.Minute)
-			w.wantReport(false)
-		})
-	}
-}
-
-func TestSlotGoesBackOnRequest(t *testing.T) {
-	for name, away := range map[string]time.Duration{"at once": 0, "from a new home": time.Hour} {
-		t.Run(name, func(t *testing.T) {
-			withDatabase(t, "", func(w *world) {
-				w.wantOutput("service home --back db", "", "nothing to go back to")
-				w.must("node drain n1")
-				time.Sleep(away + time.Second)
-				w.wantOutput("service home --back db", "", "task 1 cannot go back to node n1, which is drained")
-				w.wantNodes("db", "n2")
-				w.must("node activate n1")
-				w.must("service home --back db")
-				w.wantNodes("db", "n1")
-				w.wantReport(false)
-			})
-		})
-	}
-}
-
-func TestSeveralCopiesNeedAChoice(t *testing.T) {
+func TestDrainAsksAndEnds(t *testing.T) {
 	withDatabase(t, "", func(w *world) {
-		w.must("node drain n1")
-		time.Sleep(time.Hour)
-		w.must("node activate n3")
-		w.must("node drain n2")
-		w.must("node activate n1 n2")
-		time.Sleep(time.Second)
-		w.wantOutput("service home --back db", "", "from the oldest to the newest: n1, n2")
-		w.must("service home --back --node n2 db")
-		w.wantNodes("db", "n2")
-		w.wantReport(false)
-	})
-}
-
-func TestNodeThatReturnsLateKeepsItsCopy(t *testing.T) {
-	for away, want := range map[time.Duration]string{50 * time.Second: "n1", 10 * time.Minute: "n2"} {
-		withDatabase(t, "", func(w *world) {
-			w.Locked(func() { w.Engine("n1").CutOff = true })
-			time.Sleep(away)
-			w.wantNodes("db", "n2")
-			w.Locked(func() { w.Engine("n1").CutOff = false })
-			time.Sleep(time.Minute)
-			w.wantNodes("db", want)
-			w.wantReport(want != "n1")
-		})
-	}
-}
-
-func TestSpreadSlotsAreAnnouncedAndReported(t *testing.T) {
-	for _, command := range []string{"service rebalance db", "service update --force db"} {
-		withDatabase(t, "--replicas 2", func(w *world) {
-			w.wantOutput(command, "", "task 2 leaves the volume data on node n1")
-			w.wantNodes("db", "n1 n2")
-			w.wantReport(true)
-		})
-	}
-}
-
-func TestJobGoesBackWithItsNextRun(t *testing.T) {
-	withDatabase(t, "--detach --mode replicated-job", func(w *world) {
-		w.must("node update --availability pause n1")
-		w.must("service update --image db:work db")
-		w.must("service create --name ballast --replicas 4 --constraint node.id==n1 -d app:good") // so that n1 is the fuller node
+		w.wantCode("node drain n1", "", 2, "add --yes")
+		w.wantNodes("db", "n1")
+		w.must("node drain --yes n1")
+		w.wantNodes("db", "")
 		w.must("node activate n1")
-		w.wantReport(true)
-		w.wantOutput("service home --back db", "", "the next run")
-		w.must("service update -d --force db")
-		time.Sleep(10 * time.Second)
-		w.wantNodes("db", "n1")
-		w.wantReport(false)
-	})
-}
-
-func TestJobReturnsToItsHome(t *testing.T) {
-	withDatabase(t, "--detach --mode replicated-job", func(w *world) {
-		w.must("service create --name ballast --replicas 4 --constraint node.id==n1 app:good")
-		w.must("service update -d --force db")
 		time.Sleep(10 * time.Second)
 		w.wantNodes("db", "n1")
 	})
 }
 
-func TestPromptRollbackReturnsToTheData(t *testing.T) {
+func TestCacheLeavesWithoutAQuestion(t *testing.T) {
+	for _, flags := range []string{"--sticky=false", "--label holdfast.cache-volumes=true", "--container-label holdfast.sticky=false"} {
+		withDatabase(t, flags, func(w *world) {
+			if said := w.must("service update --image db:2-good db") + w.must("node drain n1"); strings.Contains(said, "warning") {
+				t.Errorf("with %q: %s", flags, said)
+			}
+			time.Sleep(10 * time.Second) // the drain ends when the node is empty
+			w.wantNodes("db", "n2")
+		})
+	}
+}
+
+func TestForgottenNodeEndsTheWait(t *testing.T) {
 	withDatabase(t, "", func(w *world) {
-		w.must("service update --constraint-add node.id==n2 db")
+		w.must("node drain --yes n1")
+		w.wantCode("node rm --force --forget-data n1", "", 0, "task db.1 leaves the volume data on node n1")
+		time.Sleep(10 * time.Second)
 		w.wantNodes("db", "n2")
-		w.must("service rollback db")
-		time.Sleep(5 * time.Second)
-		w.wantNodes("db", "n1")
-		w.wantReport(false)
 	})
 }
 
-func TestStackHistoryKeepsHomes(t *testing.T) {
-	const web = "services:\n  web: {image: web:good}\n"
-	const both = web + "  db: {image: db:good, volumes: ['data:/data']}\nvolumes: {data: {}}\n"
-	for name, remove := range map[string][2]string{
-		"stack rm": {"stack rm --keep-history shop", ""}, "a deployment": {"stack deploy -c - shop", web},
-		"service rm": {"service rm shop_db", ""},
+func TestPinnedDatabaseMovesAndGoesBack(t *testing.T) {
+	withDatabase(t, "--constraint node.id==n1", func(w *world) {
+		w.wantOutput("service describe db", "", "none: each task waits for the node that has the volume data")
+		w.wantOutput("service home --back db", "", "nothing to go back to")
+		const repin = " --constraint-rm node.id==n1 --constraint-add node.id!=none db"
+		w.wantCode("service update --constraint-rm node.id==n1 --constraint-add node.id==n2 db", "", 6, "ctl service home --accept")
+		w.must("service home --accept --yes --node n2" + repin)
+		w.wantNodes("db", "n2")
+		w.wantOutput("local-volume ls", "", "earlier")
+
+		w.must("node drain n1")
+		w.wantOutput("service home --back db", "", "task 1 cannot go to node n1, which is drained")
+		w.must("node activate n1")
+		w.must("service home --back db")
+		w.wantNodes("db", "n1")
+	})
+}
+
+func TestJobMovesWithItsNextRun(t *testing.T) {
+	withDatabase(t, "--detach --mode replicated-job", func(w *world) {
+		w.must("service create --name ballast --replicas 4 --constraint node.id==n1 app:good") // so that n1 is the fuller node
+		for _, c := range []struct{ before, want string }{{"service ls", "n1"}, {"service home --accept --yes --node n2 db", "n2"}} {
+			w.must(c.before)
+			w.must("service update -d --force db")
+			time.Sleep(20 * time.Second)
+			w.wantNodes("db", c.want)
+		}
+	})
+}
+
+const (
+	onlyWeb  = "services:\n  web: {image: web:good}\n"
+	webAndDB = onlyWeb + "  db: {image: db:good, volumes: ['data:/data']}\nvolumes: {data: {}}\n"
+)
+
+func TestRemovedServiceFindsItsData(t *testing.T) {
+	for name, c := range map[string]struct{ remove, removeFile, recreate string }{
+		"stack rm":     {"stack rm shop", "", "stack deploy -c - shop"},
+		"a deployment": {"stack deploy -c - shop", onlyWeb, "stack rollback shop --to 1"},
+		"service rm":   {"service rm shop_db", "", "service restore --wait shop_db"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t, setting{})
 				w.must("node drain n1 n2")
 				w.must("service create --name ballast --replicas 4 app:good") // so that the scheduler prefers the other nodes
-				w.wantOutput("stack deploy -c - shop", both, "release 1")
+				w.wantCode("stack deploy -c - shop", webAndDB, 0, "release 1")
 				w.must("node activate n1 n2")
-				if o := w.ctl(remove[0], remove[1]); o.code != 0 {
-					t.Fatal(o.output)
-				}
+				w.wantCode(c.remove, c.removeFile, 0, "")
 				time.Sleep(time.Minute)
 				w.wantNodes("shop_db", "")
-				w.must(map[bool]string{false: "stack rollback shop --to 1", true: "service restore --wait shop_db"}[name == "service rm"])
+
+				w.wantCode(c.recreate, webAndDB, 0, "")
 				w.wantNodes("shop_db", "n3")
-				elsewhere := strings.Replace(both, "db:good,", "db:good, deploy: {placement: {constraints: [node.id==n1]}},", 1)
-				for _, command := range []string{"stack deploy --dry-run -c - shop", "stack deploy -c - shop"} {
-					w.wantOutput(command, elsewhere, "task 1 leaves the volume shop_data on node n3")
-				}
-				w.must("service update --sticky shop_db")
-				w.wantOutput("stack deploy -c - shop", elsewhere, "shop_db will no longer be sticky")
+				w.wantCode("local-volume rm shop_data", "", 6, "is in use by the service shop_db")
+				w.must("service rm shop_db")
+				w.must("local-volume rm shop_data")
 			})
 		})
 	}
 }
 
-func TestOtherWaysToAnEmptyVolumeAreAnnounced(t *testing.T) {
-	withDatabase(t, "", func(w *world) {
-		w.wantOutput("service update --mount-add type=volume,src=other,dst=/data db", "", "changes from data to other")
-		w.must("service rm db")
-		w.wantOutput("service restore db", "", "no longer know which nodes have the volume other")
+func TestVolumesThatOnlyLookTheSame(t *testing.T) {
+	const deploy, replaced = "stack deploy -c - shop", "the volume at /data changes from"
+	declaring := func(declaration string) string {
+		return strings.Replace(webAndDB, "{data: {}}", "{data: "+declaration+"}", 1)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, setting{})
+		w.wantCode(deploy, declaring("{external: true}"), 6, "no node is known to have the external volume data")
+		w.wantCode(deploy, webAndDB, 0, "release 1")
+		w.wantCode(deploy, declaring("{driver_opts: {type: none, o: bind, device: /srv}}"), 6, "would have no effect")
+		w.wantCode("stack deploy -d -c - other", declaring("{external: true, name: shop_data}"), 0, "release 1")
+
+		w.wantCode(deploy, declaring("{name: next}"), 2, replaced)
+		w.wantCode(deploy+" --yes", declaring("{name: next}"), 0, replaced)
+		for _, rollback := range []string{"stack rollback shop", "stack rollback shop --to 1", "service rollback shop_db"} {
+			w.wantCode(rollback, "", 2, replaced)
+		}
+		w.wantCode("stack rollback --yes shop", "", 0, replaced)
 	})
 }
 
-func TestRemovalSaysWhereTheDataIs(t *testing.T) {
+func TestScalingUpAndDownKeepsTheSlotWithTheData(t *testing.T) {
 	withDatabase(t, "", func(w *world) {
-		w.wantOutput("service rm db", "", "warning: service db: its data stays in the volume ")
+		w.must("node drain --yes n1")
+		w.must("service scale db=2")
+		w.must("service scale db=1")
+		w.must("node activate n1")
+		time.Sleep(time.Minute)
+		w.wantNodes("db", "n1")
+	})
+}
+
+func TestSlotFollowsTheVolumeThatItMountsNow(t *testing.T) {
+	withDatabase(t, "", func(w *world) {
+		w.must("service update --mount-add src=other,dst=/data db")
+		w.wantNodes("db", "n1")
+		w.must("service home --accept --yes --node n2 db")
+		w.must("service rollback --yes db")
+		w.wantNodes("db", "n1")
+
+		// No node has both volumes.
+		w.wantCode("service update --mount-add src=other,dst=/other db", "", 1, "ctl service home --accept --node NODE db")
+		w.must("service home --back --node n1 db")
+		w.wantNodes("db", "n1")
+	})
+}
+
+func TestVolumeOnEveryNodeRaisesNoDoubt(t *testing.T) {
+	const logs = " --mount src=logs,dst=/logs "
+	withDatabase(t, logs, func(w *world) {
+		w.must("service create --name agent --mode global" + logs + "agent:good")
+		w.must("service rm db")
+		w.must("service create --name db" + volume + logs + "db:good")
+		w.wantNodes("db", "n1")
 	})
 }

@@ -37,7 +37,7 @@ func TestReleasesAfterAnExitWithZero(t *testing.T) {
 
 // The failure of a start-first update recommends a health check if that would have kept the old task.
 func TestSharedVolumeRecommendsAHealthCheck(t *testing.T) {
-	const startFirst, volume = " --update-order start-first", " --mount src=data,dst=/data"
+	const startFirst, volume = " --update-order start-first", " --mount src=data,dst=/data --label holdfast.share-volumes=true"
 	flags := []string{startFirst + volume, startFirst, volume, startFirst + volume + " --health-cmd check"}
 	sweep(t, "", flags, func(w *world, flags string) {
 		w.must("service create --name db" + flags + " db:1-good")

@@ -56,7 +56,7 @@ func (s *story) spoil(f flaw) (line, file string) {
 		s.stack.services["web"].image = s.build("web", good)
 		s.stack.services["web"].set(scaleEdit(), 2) // a single replica would be its own canary
 	}
-	return "stack deploy -c - shop" + flags, s.render(omit...)
+	return "stack deploy --yes -c - shop" + flags, s.render(omit...)
 }
 
 // deployFlawed deploys a release that cannot succeed, and waits until it has failed or is held.
@@ -103,9 +103,9 @@ func (s *story) failAndRollBack(atomic bool) {
 func (s *story) rollBackStack() {
 	s.step()
 	if s.checksDryRuns {
-		s.compareWithDryRun("stack rollback shop", "")
+		s.compareWithDryRun("stack rollback --yes shop", "")
 		s.wait(quiet)
 		return
 	}
-	s.tell("stack rollback shop", "")
+	s.tell("stack rollback --yes shop", "")
 }

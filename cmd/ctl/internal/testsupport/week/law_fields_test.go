@@ -104,7 +104,7 @@ func TestEditsCoverTheSpec(t *testing.T) {
 func (s *story) editInAllForms(e edit) (before, after *api.ServiceSpec) {
 	deploy := func(edits map[edit]int) *api.ServiceSpec {
 		s.stack.services = map[string]*fileService{"db": {edits: edits}}
-		s.succeed("stack deploy -d -c - shop", s.render())
+		s.succeed("stack deploy --yes -d -c - shop", s.render())
 		return s.specs()["shop_db"]
 	}
 	after = deploy(map[edit]int{e: 2})

@@ -70,7 +70,7 @@ func (s *story) changeFile() (flags string, omit []string) {
 
 // release deploys the file, and promotes its canaries.
 func (s *story) release(flags string, omit ...string) {
-	if o := s.succeed("stack deploy -c - shop"+flags, s.render(omit...)); strings.Contains(o.output, "canary stage") {
+	if o := s.succeed("stack deploy --yes -c - shop"+flags, s.render(omit...)); strings.Contains(o.output, "canary stage") {
 		s.succeed("stack promote shop", "")
 	}
 }

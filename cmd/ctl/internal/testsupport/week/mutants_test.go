@@ -123,7 +123,7 @@ func mutants() []mutant {
 		},
 		{
 			"a renamed database starts empty", database, "drain:n1 rename:-d",
-			rules + "service_homes.go", `best == nil`, true,
+			"manager/internal/rules/copies/finder.go", `len(chosen) == 1`, false,
 		},
 		{
 			"the rollback of a job releases what waits for it", stacks, "deploy:migrate:broken rollback:service:job",

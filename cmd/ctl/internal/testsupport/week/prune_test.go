@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"holdfast/internal/testsupport/prereq"
 )
@@ -38,7 +39,7 @@ func TestRollbackToAPartOfAStack(t *testing.T) {
 					if atomic != "" {
 						w.wantOutput("stack deploy -c - shop"+c.flag+atomic, c.file, "the stack is back at release 12")
 					} else {
-						w.wantOutput("stack deploy -c - shop"+c.flag, c.file, "release 13 has failed")
+						w.wantOutput("stack deploy -c - shop", c.file, "release 13 has failed")
 						w.must("stack rollback shop")
 					}
 					w.wantRunning("shop_db", "db:good")
@@ -68,18 +69,32 @@ func TestRollbackOfAPartKeepsAHotfixOfAnother(t *testing.T) {
 }
 
 func TestStrictDeploymentLeavesNoVolumeBehind(t *testing.T) {
-	for name, c := range map[string]struct{ flag, file, want string }{
-		"a typo in the path": {"", strings.Replace(databaseNamed("db"), ":/data", ":/dta", 1), "shop_data is no longer mounted at /data"},
-		"no volume":          {"", "services: {db: {image: db:good}}", "shop_data is no longer mounted at /data"},
-		"a kept namesake":    {" --prune=false", databaseNamed("pg"), "service shop_pg: the kept service shop_db uses its volume shop_data"},
+	for name, c := range map[string]struct{ file, want string }{
+		"a typo in the path": {strings.Replace(databaseNamed("db"), ":/data", ":/dta", 1), "shop_data is no longer mounted at /data"},
+		"no volume":          {"services: {db: {image: db:good}}", "shop_data is no longer mounted at /data"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withStackOnN3(t, func(w *world) {
-				if o := w.ctl("stack deploy --strict -c - shop"+c.flag, c.file); o.code == 0 || !strings.Contains(o.output, c.want) {
+				if o := w.ctl("stack deploy --strict -c - shop", c.file); o.code == 0 || !strings.Contains(o.output, c.want) {
 					w.t.Errorf("exit code %d: %s", o.code, o.output)
 				}
-				w.wantOutput("stack deploy -c - shop"+c.flag, c.file, c.want)
+				w.wantOutput("stack deploy -c - shop", c.file, c.want)
 			})
+		})
+	}
+}
+
+func TestRenameWithoutPruningMakesNoSecondWriter(t *testing.T) {
+	for _, wayOut := range []string{
+		"service rm shop_db", "service scale shop_db=0", "service update --container-label-add holdfast.share-volumes=true shop_pg",
+	} {
+		withStackOnN3(t, func(w *world) {
+			w.wantCode("stack deploy --prune=false -c - shop", databaseNamed("pg"), 1, "the service shop_db runs the same program on the volume")
+			w.wantNodes("shop_pg", "")
+
+			w.must(wayOut)
+			time.Sleep(time.Minute)
+			w.wantNodes("shop_pg", "n3")
 		})
 	}
 }

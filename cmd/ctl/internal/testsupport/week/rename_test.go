@@ -47,7 +47,7 @@ func TestRenamedServiceKeepsItsData(t *testing.T) {
 func TestOldNameFindsTheDataThatWasWrittenLast(t *testing.T) {
 	withStackOnN3(t, func(w *world) {
 		w.wantOutput("stack deploy -c - shop", databaseNamed("pg"), "shop_pg")
-		w.must("service update --constraint-add node.id==n2 shop_pg")
+		w.must("service home --accept --node n2 --yes shop_pg")
 		time.Sleep(2 * time.Minute)
 		w.must("stack rollback shop --to 1")
 		w.wantNodes("shop_db", "n2")
@@ -110,14 +110,4 @@ func TestRollbackRecreatesAServiceOnItsLastVolume(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestRemovalOfAStackSaysWhereItsDataIs(t *testing.T) {
-	withStackOnN3(t, func(w *world) {
-		if output := w.must("stack rm --keep-history shop"); strings.Contains(output, "warning") {
-			t.Error(output)
-		}
-		w.must("stack rollback shop --to 1")
-		w.wantOutput("stack rm shop", "", "warning: service shop_db: its data stays in the volume shop_data on node n3.")
-	})
 }

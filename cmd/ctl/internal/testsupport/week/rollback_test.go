@@ -84,7 +84,8 @@ func (w *world) withVolume(name string) string {
 	if name == "" {
 		return w.compose()
 	}
-	return strings.Replace(w.compose(), "db: {", "db: {volumes: ['"+name+":/data'], ", 1) + "volumes: {" + name + ": {}}\n"
+	withData := strings.NewReplacer("db: {", "db: {volumes: ['"+name+":/data'], ", `holdfast.sticky: "false"`, "")
+	return withData.Replace(w.compose()) + "volumes: {" + name + ": {}}\n"
 }
 
 func TestRollbackChangesOnlyTheVolumesOfItsRelease(t *testing.T) {
@@ -109,16 +110,17 @@ func TestRollbackChangesOnlyTheVolumesOfItsRelease(t *testing.T) {
 					move(c.before)
 					worker := w.file.worker
 					w.file.worker = w.build("worker", crashes)
-					w.ctl("stack deploy -d -c - shop"+flag, w.withVolume(c.release))
+					w.ctl("stack deploy --yes -d -c - shop"+flag, w.withVolume(c.release))
 					move(c.after)
 					time.Sleep(5 * time.Minute)
 					if flag == "" {
-						w.must("stack rollback shop")
+						w.must("stack rollback --yes shop")
 					}
 					w.wantImage("shop_worker", worker)
 					w.wantOutput("service inspect shop_db", "", `"shop_`+c.want+`"`)
 					if c.first != "" && c.want != c.first {
-						w.wantOutput("stack rollback shop --to 2", "", "warning: service shop_db: the volume at /data changes from shop_moved to shop_old")
+						w.wantCode("stack rollback shop --to 2", "", 2, "service shop_db: the volume at /data changes from shop_moved to shop_old")
+						w.ctl("stack rollback shop --to 2 --yes", "")
 						w.wantOutput("service inspect shop_db", "", `"shop_old"`)
 					}
 				})

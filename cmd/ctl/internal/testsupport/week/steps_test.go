@@ -268,7 +268,7 @@ func (w *world) upset(s *step) {
 		mark(e.Name + " is back")
 		w.Locked(func() { e.CutOff, w.lostAt[e.Name] = false, time.Now() })
 	case "drain":
-		verb := "drain -d "
+		verb := "drain --yes -d "
 		w.Locked(func() {
 			if i := slices.IndexFunc(w.Engines, func(e *engine) bool { return w.drained[e.Name] }); i >= 0 {
 				e, verb = w.Engines[i], "activate "

@@ -20,7 +20,7 @@ type plan struct {
 	Title, Note string
 	Warning     string   // set if the action deploys something that has failed, which the user must accept separately
 	Caveats     []string // what a rollback skips, and what else the user may not expect of it
-	Departures  []string // the tasks that leave their local volumes
+	AboutData   []string // the volumes that are replaced, or the tasks that stop because they cannot leave theirs
 	Diffs       []diff   // none if there is nothing to do
 	Seen        string   // the state that the diffs start from
 	Back        string   // the view of the object
@@ -42,8 +42,8 @@ func preview(ctx context.Context, q *request) (v confirmView, err error) {
 	if v.plan, err = planOf(ctx, q); err != nil {
 		return v, err
 	}
-	if len(v.Departures) > 0 { // the user must have read these, also if a task has come to the node after the plan was shown
-		v.Seen += fmt.Sprintf(" %x", sha256.Sum256(fmt.Appendf(nil, "%q", v.Departures)))
+	if len(v.AboutData) > 0 { // the user must have read these, also if a task has come to the node after the plan was shown
+		v.Seen += fmt.Sprintf(" %x", sha256.Sum256(fmt.Appendf(nil, "%q", v.AboutData)))
 	}
 	q.Title, v.Target, v.Follows, v.Reason = v.Title, q.Target, q.Follows, q.form.Get("reason")
 	var pairs []string

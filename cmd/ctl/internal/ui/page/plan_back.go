@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 )
@@ -57,7 +57,7 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 	}
 	if s := version.Object.GetService(); s != nil {
 		p.Back = address("service", "name", k.Name(then))
-		if p.Departures, err = departure.WithSpec(ctx, q.client, id, &s.Spec); err != nil {
+		if p.AboutData, err = replacedVolumes(ctx, q, s); err != nil {
 			return nil, err
 		}
 	}
@@ -66,6 +66,15 @@ func planRestore(ctx context.Context, q *request, action string) (*plan, error) 
 		return q.transact(ctx, []*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
 	}
 	return p, nil
+}
+
+// replacedVolumes describes the volumes of a service that an earlier version of it would replace.
+func replacedVolumes(ctx context.Context, q *request, earlier *api.Service) ([]string, error) {
+	present, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{IDs: []string{earlier.ID}})
+	if len(present) == 0 {
+		return nil, err
+	}
+	return volumecheck.Replaced(&present[0].Spec, &earlier.Spec), err
 }
 
 // planUndoService plans a rollback that names no version, as "ctl service rollback" does. The managers choose its target.
@@ -107,8 +116,8 @@ func planUndoService(ctx context.Context, q *request) (*plan, error) {
 
 	unchanged := &holdfast.Precondition{Kind: restore.Kind, ID: s.ID, Test: &holdfast.Precondition_Version{Version: s.Meta.Version.Index}}
 	p.run = func(ctx context.Context) error { return q.transact(ctx, []*holdfast.Precondition{unchanged}, rollback) }
-	p.Departures, err = departure.WithSpec(ctx, q.client, s.ID, &next.Spec)
-	return p, err
+	p.AboutData = volumecheck.Replaced(&s.Spec, &next.Spec)
+	return p, nil
 }
 
 // askedVersion returns the version that the parameters kind, id and version name.

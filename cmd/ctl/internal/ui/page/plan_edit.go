@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/change"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -68,9 +68,6 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 		return nil, errkind.New(errkind.Refused, "is not a job").On("service", name)
 	}
 	p, err := editPlan(q, kinds.Service(), s, next)
-	if err == nil {
-		p.Departures, err = departure.WithSpec(ctx, q.client, s.ID, &next.Spec)
-	}
 	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
@@ -133,13 +130,17 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 	}
 	p, err := editPlan(q, kinds.Node(), n, next)
 	if action == "drain" && err == nil {
-		p.Departures, err = departure.FromNode(ctx, q.client, next)
+		p.AboutData, err = volumecheck.BoundTo(ctx, q.client, n)
 	}
 	if action == "drain" && next.Spec.Drain == nil {
 		next.Spec.Drain = &api.Drain{}
 	}
 	p.Title, p.Note, p.Back = title+nodeName(n), note, address("node", "id", n.ID)
 	p.args = []string{"node", action, n.ID} // hostnames need not be unique
+	if len(p.AboutData) > 0 {
+		next.Spec.Drain.StopBoundTasks, p.args = true, append(p.args, "--yes")
+		p.Note += " The tasks that cannot leave their data are stopped until the node is active again."
+	}
 	p.run = func(ctx context.Context) error {
 		_, err := q.client.Control().UpdateNode(ctx, &api.UpdateNodeRequest{NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &next.Spec})
 		return err

@@ -7,7 +7,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
@@ -47,11 +46,7 @@ func planPromotion(ctx context.Context, q *request, noun, name string, held []*a
 		if err != nil {
 			return nil, err
 		}
-		departures, err := departure.WithSpec(ctx, q.client, s.ID, &s.Spec)
-		if err != nil {
-			return nil, err
-		}
-		p.Diffs, p.Departures = append(p.Diffs, spreading.Diffs...), append(p.Departures, departures...)
+		p.Diffs = append(p.Diffs, spreading.Diffs...)
 		p.Seen += s.ID + ":" + spreading.Seen + " "
 	}
 	return p, nil

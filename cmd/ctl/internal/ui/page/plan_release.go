@@ -1,15 +1,14 @@
 package page
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"strings"
 
 	"holdfast/api/holdfast"
-	"holdfast/cmd/ctl/internal/departure"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 )
 
@@ -130,6 +129,6 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
 		p.Note += " The result differs from that release in these fields: " + strings.Join(kept, "; ") + "."
 	}
-	p.Departures, err = departure.InRollback(ctx, q.client, r.Name, cmp.Or(r.Number, planned.RollbackOf), planned)
+	p.AboutData, err = volumecheck.InRollback(ctx, q.client, r.Name, r.Number, planned)
 	return p, err
 }

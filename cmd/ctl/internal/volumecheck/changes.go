@@ -1,0 +1,136 @@
+// Package volumecheck finds the changes that would hide the data of a service, or stop it, so that ctl and the web UI can ask first.
+//
+//	ctx, cancel, err := volumecheck.Confirm(ctx, env, volumecheck.Replaced(old, spec), yes)
+//	defer cancel()
+//
+// The managers keep each task with its volumes. But they cannot know whether another volume at the same path is what the user means.
+package volumecheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/api/holdfast"
+	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/orchestration/specwarn"
+)
+
+// Question is what a user is asked about the results of Replaced.
+const Question = "Start on the other volumes, without the present data?"
+
+// Replaced describes each mount path at which a spec has another volume in the place of one with data. old may be nil.
+func Replaced(old, spec *api.ServiceSpec) (changes []string) {
+	for _, before := range mountsWithData(old) {
+		if m := volumeAt(spec, before.Target); m != nil && m.Source != before.Source {
+			changes = append(changes, fmt.Sprintf("service %s: the volume at %s changes from %s to %s, and the data is not copied",
+				spec.Annotations.Name, m.Target, before.Source, cmp.Or(m.Source, "an anonymous one")))
+		}
+	}
+	return changes
+}
+
+// Dropped describes each mount path at which a spec no longer has a volume. old may be nil.
+func Dropped(old, spec *api.ServiceSpec) (changes []string) {
+	for _, m := range mountsWithData(old) {
+		if volumeAt(spec, m.Target) == nil {
+			changes = append(changes, fmt.Sprintf("service %s: the volume %s is no longer mounted at %s", spec.Annotations.Name, m.Source, m.Target))
+		}
+	}
+	return changes
+}
+
+func mountsWithData(spec *api.ServiceSpec) []*api.Mount {
+	if spec == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(spec.Task.GetContainer().GetMounts()), func(m *api.Mount) bool {
+		return !isVolume(m) || m.Source == "" || servicelabel.IsCache(spec, &spec.Task, m)
+	})
+}
+
+func volumeAt(spec *api.ServiceSpec, target string) *api.Mount {
+	for _, m := range spec.Task.GetContainer().GetMounts() {
+		if isVolume(m) && path.Clean(m.Target) == path.Clean(target) {
+			return m
+		}
+	}
+	return nil
+}
+
+func isVolume(m *api.Mount) bool {
+	return m.GetType() == api.Mount_VOLUME || m.GetType() == api.Mount_CLUSTER
+}
+
+// CheckOptions refuses a spec that gives a volume of a service another driver or other options. An engine applies those only when it creates
+// the volume. old may be nil.
+func CheckOptions(old, spec *api.ServiceSpec) error {
+	if old == nil {
+		return nil
+	}
+	name := specwarn.OtherDriver(old, spec)
+	if name == "" {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "the volume %s exists already, so its new driver or options would have no effect", name).
+		On("service", spec.Annotations.Name).WithHint("give the volume another name, or first remove the service, and then the volume on each node")
+}
+
+// InRollback is Replaced for the services of a stack. planned is the dry run of its rollback to a release, which may be 0 for the default.
+func InRollback(
+	ctx context.Context, c *client.Client, stack string, number uint64, planned *holdfast.DeployResponse,
+) (changes []string, _ error) {
+	number = cmp.Or(number, planned.RollbackOf)
+	if number == 0 {
+		return nil, nil
+	}
+	release, err := c.Stacks().GetRelease(ctx, &holdfast.GetReleaseRequest{Name: stack, Number: number})
+	if err != nil {
+		return nil, err
+	}
+	present, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}})
+
+	specs := release.Request.GetServices()
+	for _, s := range present {
+		i := slices.IndexFunc(specs, func(spec api.ServiceSpec) bool {
+			return strings.EqualFold(spec.Annotations.Name, s.Spec.Annotations.Name)
+		})
+		if i >= 0 && mayChangeMounts(planned, s) {
+			changes = append(changes, Replaced(&s.Spec, &specs[i])...)
+		}
+	}
+	slices.Sort(changes)
+	return changes, err
+}
+
+// mayChangeMounts reports whether a rollback updates a service, and does not keep its mounts.
+func mayChangeMounts(planned *holdfast.DeployResponse, s *api.Service) bool {
+	isMount := func(f holdfast.FieldDiff) bool { return strings.HasPrefix(f.Path, "spec.task.container.mounts") }
+	isUpdated := slices.ContainsFunc(planned.Changes, func(change *holdfast.StackChange) bool {
+		return change.ID == s.ID && change.Action == holdfast.StackChange_UPDATED
+	})
+	return isUpdated && !slices.ContainsFunc(planned.Kept, func(kept *holdfast.ObjectDiff) bool {
+		return strings.EqualFold(kept.Name, s.Spec.Annotations.Name) && slices.ContainsFunc(kept.Fields, isMount)
+	})
+}
+
+// Warn prints the results of Replaced or Dropped.
+func Warn(env *command.Env, changes []string) {
+	for _, change := range changes {
+		env.Notef("warning: %s", change)
+	}
+}
+
+// Confirm prints the results of Replaced, and fails unless the user agrees. Its other results are those of Env.AskMidway.
+func Confirm(ctx context.Context, env *command.Env, changes []string, yes bool) (context.Context, context.CancelFunc, error) {
+	Warn(env, changes)
+	return env.Agree(ctx, Question, yes || len(changes) == 0)
+}

@@ -1,0 +1,53 @@
+package kinds
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/api"
+	"holdfast/internal/encoding/clusterformat"
+)
+
+func localVolume() Description[*api.LocalVolume] {
+	return Description[*api.LocalVolume]{
+		Since:    clusterformat.LocalVolumes,
+		ReadOnly: true, // written when a task is assigned
+		Passing:  true,
+		Fields: []Field[*api.LocalVolume]{
+			{Name: "node", Values: func(v *api.LocalVolume) []string { return one(v.NodeID) }},
+			{Name: "writer", Values: writingServices},
+		},
+		State: stateOfCopy,
+		Columns: []Column[*api.LocalVolume]{
+			{"NODE", NodeOfCopy},
+			{"COPY", stateOfCopy},
+			{"WRITERS", writingSlots},
+			created[*api.LocalVolume](),
+		},
+	}
+}
+
+// NodeOfCopy returns what users call the node that has a copy of a local volume. That node may have been removed.
+func NodeOfCopy(v *api.LocalVolume) string { return cmp.Or(v.Hostname, v.NodeID) }
+
+func stateOfCopy(v *api.LocalVolume) string {
+	if v.Earlier {
+		return "earlier"
+	}
+	return "current"
+}
+
+func writingServices(v *api.LocalVolume) []string {
+	return unique(len(v.Writers), func(i int) string { return v.Writers[i].Service })
+}
+
+func writingSlots(v *api.LocalVolume) string {
+	var names []string
+	for _, w := range v.Writers {
+		names = append(names, strings.TrimSuffix(fmt.Sprintf("%s.%d", w.Service, w.Slot), ".0"))
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
