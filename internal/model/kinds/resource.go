@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -75,18 +76,28 @@ func checkResource(v View, old, now *api.Resource) error {
 	return errkind.Field("kind", "there is no extension %q", now.Kind).WithHint("create the extension first")
 }
 
-// ReplaceResource returns a stored resource with the content of a new one. The owner and the finalizers stay, unless the new one has some.
+// ReplaceResource returns a stored resource with the content of a new one. The owner stays unless the new one has one.
 func ReplaceResource(stored, with *api.Resource, keepsStatus bool) *api.Resource {
 	next := *stored
 	next.Annotations.Labels, next.TTL, next.SessionID, next.Payload = with.Annotations.Labels, with.TTL, with.SessionID, with.Payload
 	next.Owner = cmp.Or(with.Owner, stored.Owner)
-	if len(with.Finalizers) > 0 {
-		next.Finalizers = with.Finalizers
-	}
+	next.Finalizers = AddFinalizers(stored.Finalizers, with.Finalizers)
 	if !keepsStatus {
 		next.Status = with.Status
 	}
 	return &next
+}
+
+// AddFinalizers returns the stored finalizers, and those of a write that they lack. A writer that has not read the resource cannot know
+// which ones its controllers have added.
+func AddFinalizers(stored, written []string) []string {
+	all := slices.Clip(stored)
+	for _, name := range written {
+		if !slices.Contains(stored, name) {
+			all = append(all, name)
+		}
+	}
+	return all
 }
 
 // ResourceKind returns the kind of a resource, or "" for any other object.
