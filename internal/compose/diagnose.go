@@ -1,18 +1,18 @@
 package compose
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/compose-spec/compose-go/v2/schema"
 	"go.yaml.in/yaml/v4"
+
+	"holdfast/internal/encoding/yamlhint"
 )
 
 // The functions in this file find the cause of errors in which compose-go names no key, or a wrong one. They run only after loading
@@ -55,47 +55,20 @@ func (s *sources) badLink(err error) error {
 	return nil
 }
 
-// badEncoding explains an error about bytes that YAML does not allow, for which the parser gives only an offset.
-func (s *sources) badEncoding(err error) error {
-	m := regexp.MustCompile(`^failed to parse (.*?): invalid YAML: offset (\d+): (.*)`).FindStringSubmatch(err.Error())
-	if m == nil {
-		return nil
-	}
-	for _, f := range s.files {
-		offset, bad := strconv.Atoi(m[2])
-		if f.Filename != m[1] || bad != nil {
-			continue
-		}
-		why := "the text is not valid UTF-8; save the file as UTF-8"
-		if strings.HasPrefix(m[3], "control characters") {
-			why = "YAML does not allow control characters; remove them, and save the file as UTF-8"
-		}
-		return &reworded{msg: fmt.Sprintf("%s: line %d: %s", f.Filename, lineAt(f.Content, offset), why), err: err}
-	}
-	return nil
-}
-
-// badPaste adds a likely cause to a syntax error in text that was copied from a web page. An editor does not show a no-break space,
-// and the parser often fails only in a later line.
-func (s *sources) badPaste(err error) error {
+// badText explains a syntax error that comes from the encoding of a file, or from text that was copied from a web page.
+func (s *sources) badText(err error) error {
 	for _, f := range s.files {
 		if !strings.HasPrefix(err.Error(), "failed to parse "+f.Filename+": ") {
 			continue
 		}
-		for _, c := range []struct{ pattern, advice string }{
-			{"(?m)^```", "has a Markdown code fence; remove it"},
-			{`(?m)^ *(-|[\w.-]+:)?\x{A0}`, "has a no-break space (U+00A0); replace it with a space"},
-		} {
-			if at := regexp.MustCompile(c.pattern).FindIndex(f.Content); at != nil {
-				return fmt.Errorf("%w; line %d %s", err, lineAt(f.Content, at[0]), c.advice)
-			}
+		if line, why := yamlhint.Encoding(err.Error(), string(f.Content)); line > 0 {
+			return &reworded{msg: fmt.Sprintf("%s: line %d: %s", f.Filename, line, why), err: err}
+		}
+		if hint := yamlhint.Pasted(string(f.Content)); hint != "" {
+			return fmt.Errorf("%w%s", err, hint)
 		}
 	}
 	return nil
-}
-
-func lineAt(content []byte, offset int) int {
-	return 1 + bytes.Count(content[:min(offset, len(content))], []byte("\n"))
 }
 
 // badValue explains the errors whose cause can be recognized by looking at a single value.

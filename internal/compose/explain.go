@@ -21,7 +21,7 @@ func (s *sources) explainMerge(err error) error {
 		return err
 	}
 	err = s.validateEach(locate(err, s.files, s.details.LookupEnv))
-	for _, diagnose := range []func(error) error{s.badLink, s.badEncoding, s.badPaste, s.badValue, s.badBase} {
+	for _, diagnose := range []func(error) error{s.badLink, s.badText, s.badValue, s.badBase} {
 		if found := diagnose(err); found != nil {
 			return found
 		}

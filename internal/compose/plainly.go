@@ -3,6 +3,8 @@ package compose
 import (
 	"regexp"
 	"strings"
+
+	"holdfast/internal/encoding/yamlhint"
 )
 
 const (
@@ -67,8 +69,6 @@ func rewordings() []rewording {
 		reword(`yaml: construct errors:$`, "invalid YAML:"),
 		reword(`^line \d+: (?:yaml: |(line \d+: ))`, "$1"),
 		reword(`^(failed to parse .*?): yaml: `, "$1: invalid YAML: "),
-		reword(`found character that cannot start any token$`,
-			"$0 (indent with spaces, not tabs; quote values that begin with @ or %)"),
 	}
 }
 
@@ -77,7 +77,7 @@ func plainly(line string) string {
 	for _, r := range rewordings() {
 		line = r.pattern.ReplaceAllString(line, r.replacement)
 	}
-	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(line, yamlType)
+	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(yamlhint.WithSyntax(line), yamlType)
 }
 
 // withExtendsKey rewords an error about extends, so that it begins with the key as other errors do.
