@@ -3,12 +3,21 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"go.yaml.in/yaml/v4"
 )
+
+// mayNotBeString matches the strings that some parser of YAML 1.1 or 1.2 takes for another type, and a few more. The encoder by itself
+// quotes only what its own parser would misread.
+const mayNotBeString = `(?i)^(` +
+	`[-+]?([\d._]|e[-+]?\d)[-+\d._,: \ta-fotxz]*` + // numbers of any base and size, dates and times
+	`|[-+]?\.(inf|nan)|y|yes|n|no|on|off|true|false|null` +
+	`|<<|=|:.+` + // the merge key, the default value of YAML 1.1, and Ruby's symbols
+	`)$`
 
 // toYAML returns JSON as YAML with the same values. A conversion through Go's numbers would round long ones.
 func toYAML(data []byte) ([]byte, error) {
@@ -19,27 +28,27 @@ func toYAML(data []byte) ([]byte, error) {
 		return nil, err
 	}
 	const indent = 2
-	return yaml.Dump(withLiterals(tree),
+	return yaml.Dump(withLiterals(tree, regexp.MustCompile(mayNotBeString)),
 		yaml.WithIndent(indent), yaml.WithCompactSeqIndent(true), yaml.WithQuotePreference(yaml.QuoteLegacy))
 }
 
 // withLiterals replaces the numbers in a tree with YAML nodes, which are printed as they are written. It also marks strings for quoting.
-func withLiterals(tree any) any {
+func withLiterals(tree any, ambiguous *regexp.Regexp) any {
 	switch tree := tree.(type) {
 	case json.Number:
 		return number(string(tree))
 	case string:
-		if needsQuotes(tree) {
+		if ambiguous.MatchString(tree) || isUnsafeBlock(tree) {
 			return quoted(tree)
 		}
 	case []any:
 		for i, element := range tree {
-			tree[i] = withLiterals(element)
+			tree[i] = withLiterals(element, ambiguous)
 		}
 	case map[string]any:
 		members := map[any]any{}
 		for key, member := range tree {
-			members[withLiterals(key)] = withLiterals(member)
+			members[withLiterals(key, ambiguous)] = withLiterals(member, ambiguous)
 		}
 		return members
 	}
@@ -61,11 +70,11 @@ func number(text string) *yaml.Node {
 	return n
 }
 
-// needsQuotes reports whether the encoder would print a string in a form that is read as another one: as a merge key, or as a block that
-// begins with space or has Unicode's line breaks.
-func needsQuotes(s string) bool {
+// isUnsafeBlock reports whether the encoder would print a string as a block that is read as another string: one that begins with space or
+// has Unicode's line breaks.
+func isUnsafeBlock(s string) bool {
 	isBlock := strings.Contains(s, "\n")
-	return s == "<<" || isBlock && strings.IndexFunc(s, unicode.IsSpace) == 0 || strings.ContainsAny(s, "\u0085\u2028\u2029")
+	return (isBlock && strings.IndexFunc(s, unicode.IsSpace) == 0) || strings.ContainsAny(s, "\u0085\u2028\u2029")
 }
 
 type quoted string

@@ -1,6 +1,9 @@
 package cli
 
-import "testing"
+import (
+	"strconv"
+	"testing"
+)
 
 func TestNumbersInYAML(t *testing.T) {
 	for number, want := range map[string]string{
@@ -16,6 +19,26 @@ func TestNumbersInYAML(t *testing.T) {
 		got, err := toYAML([]byte(`{"size":` + number + "}"))
 		if err != nil || string(got) != "size: "+want+"\n" {
 			t.Errorf("%s is printed as %q, %v", number, got, err)
+		}
+	}
+}
+
+// Parsers of YAML 1.1 and 1.2 know other numbers, dates and words than the encoder's own parser.
+func TestStringsInYAML(t *testing.T) {
+	for _, text := range []string{
+		"=", "<<", "yEs", "n", "nULL", ".iNf", "1e999", "e3", "0x52908400098527886E0F7030069857D2E4169EE7", "0o7777777777777777777777777",
+		"0b_", "0x_", "-_1", "._", "1,000", "1:30", "1.2.3", "2026-13-45", "2001-12-14 21:59:43.10 -5", "2026-01-02T03:04:05", ":name",
+	} {
+		quoted := strconv.Quote(text)
+		got, err := toYAML([]byte("{" + quoted + ":" + quoted + "}"))
+		if err != nil || string(got) != quoted+": "+quoted+"\n" {
+			t.Errorf("%s is printed as %q, %v", quoted, got, err)
+		}
+	}
+
+	for _, text := range []string{"web", "90s", "nginx:1", "none", "edge", "a=b", "--debug", "./data"} {
+		if got, err := toYAML([]byte(strconv.Quote(text))); err != nil || string(got) != text+"\n" {
+			t.Errorf("%s is printed as %q, %v", text, got, err)
 		}
 	}
 }
