@@ -9,20 +9,22 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/encoding/yamlhint"
 	"holdfast/internal/terminal/display"
+	"holdfast/internal/terminal/duration"
 )
 
 // This file reads the JSON and YAML files of ctl resource apply.
 //
 //	resources, warnings, err := parseManifest("widgets.yml", text)
 //
-// Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text.
+// Values keep what the user has written: numbers keep all digits, and dates and words such as "no" remain text. Names and
+// labels are always text.
 
 // declared is a resource in a file.
 type declared struct {
@@ -46,6 +48,14 @@ type document struct {
 	line int
 }
 
+// purpose is what a file is read for. In a patch, null removes a field, so YAML's implicit null is refused there.
+type purpose int
+
+const (
+	asManifest purpose = iota
+	asPatch
+)
+
 // lineError is an error in a line of a file.
 type lineError struct {
 	line int
@@ -67,7 +77,7 @@ func errTooDeep(line int) error {
 
 // parseManifest returns the resources in the text of a file. Warnings and errors begin with the file's name.
 func parseManifest(file, text string) (all []declared, warnings []string, err error) {
-	documents, warnings, err := parseDocuments(file, text)
+	documents, warnings, err := parseDocuments(file, text, asManifest)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -79,30 +89,33 @@ func parseManifest(file, text string) (all []declared, warnings []string, err er
 	for i, d := range documents {
 		all[i] = declared{Resource: &api.Resource{}, Position: fmt.Sprintf("%s:%d", file, d.line)}
 		if err := all[i].setFields(d.tree); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", all[i].Position, err)
+			return nil, nil, fmt.Errorf("%s: %w%s", all[i].Position, err, yamlhint.Pasted(text))
 		}
 	}
 	return all, warnings, nil
 }
 
 // parseDocuments returns the documents in the text of a file, or the elements of its lists.
-func parseDocuments(file, text string) (documents []document, warnings []string, err error) {
+func parseDocuments(file, text string, purpose purpose) (documents []document, warnings []string, err error) {
 	if text, warnings, err = jsonvalue.CleanFile(file, text); err != nil {
 		return nil, nil, err
 	}
 	text = jsonvalue.ForYAML(text)
 
-	read := readYAML
 	if isJSON(text) {
-		read = readJSON
+		documents, err = readJSON(text)
+	} else {
+		documents, err = readYAML(text, purpose)
 	}
-	documents, err = read(text)
+	if err == nil {
+		return documents, warnings, nil
+	}
+
+	position := file
 	if e, ok := errors.AsType[lineError](err); ok {
-		return nil, nil, fmt.Errorf("%s:%d: %w", file, e.line, err)
-	} else if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", file, err)
+		position = fmt.Sprintf("%s:%d", file, e.line)
 	}
-	return documents, warnings, nil
+	return nil, nil, fmt.Errorf("%s: %w%s", position, err, yamlhint.Pasted(text))
 }
 
 // checkUnique fails if a resource is given twice.
@@ -166,8 +179,10 @@ func (r *declared) setField(key string, value any) (err error) {
 	case "status":
 		r.Status = jsonvalue.Wrap(jsonvalue.Encode(value))
 	case "owner":
-		r.Owner, err = textOf(value)
-		r.hasOwner = true
+		r.Owner, r.hasOwner = "", true
+		if value != nil {
+			r.Owner, err = textOf(value)
+		}
 	case "finalizers":
 		r.Finalizers, err = finalizersOf(value)
 		r.hasFinalizers = true
@@ -209,7 +224,7 @@ func (r *declared) setAnnotations(value any) error {
 func textOf(value any) (string, error) {
 	switch v := value.(type) {
 	case nil:
-		return "", nil
+		return "", errors.New("is null; put it in quotes if it is a string")
 	case string, json.Number, bool:
 		return fmt.Sprint(v), nil
 	}
@@ -260,13 +275,17 @@ func versionIn(meta any) uint64 {
 }
 
 func ttlOf(value any) (*types.Duration, error) {
+	if value == nil {
+		return nil, nil
+	}
 	text, err := textOf(value)
-	if err != nil || value == nil {
+	if err != nil {
 		return nil, err
 	}
-	ttl, err := time.ParseDuration(text)
+
+	ttl, err := duration.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%q is not a duration with a unit, such as 90s or 12h", text)
+		return nil, fmt.Errorf("%q is not a duration with a unit, such as 90s, 12h or 7d", text)
 	}
 	return types.DurationProto(ttl), nil
 }

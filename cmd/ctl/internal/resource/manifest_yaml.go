@@ -1,39 +1,62 @@
 package resource
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
+	"holdfast/internal/encoding/yamlhint"
 	"holdfast/internal/host/textfile"
 )
 
-// yamlReader turns YAML into JSON. Converting through Go's types would round long numbers, and rewrite dates.
+// yamlReader turns YAML into JSON. Converting through Go's types would round long numbers, and rewrite dates and names.
 type yamlReader struct {
+	purpose purpose
+	lines   []string
+
 	// budget is the number of bytes that may still be produced. Aliases can make a small file expand without limit.
 	budget int
 }
 
-func readYAML(text string) (all []document, _ error) {
-	r := &yamlReader{budget: 2 * textfile.MaxSize}
+// place is the part of a resource in which a node stands. An alias is read for its own place, and not for that of its anchor.
+type place int
+
+const (
+	inResource place = iota // the object with the fields of a resource
+	inText                  // names and labels, which are strings even if they look like numbers
+	inData                  // the value and the status
+)
+
+// below returns the place of the value of a key.
+func (p place) below(key string) place {
+	switch {
+	case p != inResource:
+		return p
+	case key == "value", key == "status":
+		return inData
+	}
+	return inText
+}
+
+func readYAML(text string, purpose purpose) (all []document, _ error) {
+	r := &yamlReader{purpose: purpose, lines: splitLines(text), budget: 2 * textfile.MaxSize}
 	for d := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var file yaml.Node
 		if err := d.Decode(&file); errors.Is(err, io.EOF) {
 			return all, nil
 		} else if err != nil {
-			return nil, fmt.Errorf("the file is not valid JSON or YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
+			return nil, explainSyntax(err, text)
 		}
 		nodes := file.Content
 		if len(nodes) == 1 && nodes[0].Kind == yaml.SequenceNode {
 			nodes = nodes[0].Content
 		}
 		for _, n := range nodes {
-			tree, err := r.value(n, 1)
+			tree, err := r.value(n, inResource, 1)
 			if err != nil {
 				return nil, err
 			}
@@ -44,32 +67,49 @@ func readYAML(text string) (all []document, _ error) {
 	}
 }
 
-func (r *yamlReader) value(n *yaml.Node, depth int) (any, error) {
+// splitLines splits a text at the line breaks that the parser counts.
+func splitLines(text string) []string {
+	breaks := strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
+	return strings.Split(breaks.Replace(text), "\n")
+}
+
+func explainSyntax(err error, text string) error {
+	if line, why := yamlhint.Encoding(err.Error(), text); line > 0 {
+		return errorAt(line, "%s", why)
+	}
+	return fmt.Errorf("the file is not valid JSON or YAML: %s", yamlhint.WithSyntax(strings.TrimPrefix(err.Error(), "yaml: ")))
+}
+
+func (r *yamlReader) value(n *yaml.Node, at place, depth int) (any, error) {
 	r.budget -= 1 + len(n.Value)
 	if r.budget < 0 {
 		return nil, errorAt(n.Line, "the YAML aliases expand to more data than a transaction can hold")
 	}
 	switch {
 	case n.Kind == yaml.AliasNode:
-		return r.value(n.Alias, depth)
+		return r.value(n.Alias, at, depth)
 	case n.Kind == yaml.ScalarNode:
-		return scalar(n)
+		return scalar(n, at)
 	case depth > maxDepth:
 		return nil, errTooDeep(n.Line)
 	case n.Kind == yaml.MappingNode:
-		return r.object(n, depth)
+		return r.object(n, at, depth)
 	}
+
 	array := make([]any, len(n.Content))
 	for i, element := range n.Content {
+		if n.Style&yaml.FlowStyle == 0 && isMissing(element) && r.hasValueAsComment(element.Line) {
+			return nil, errorAt(element.Line, "an element %s", takenForComment)
+		}
 		var err error
-		if array[i], err = r.value(element, depth+1); err != nil {
+		if array[i], err = r.value(element, at, depth+1); err != nil {
 			return nil, err
 		}
 	}
 	return array, nil
 }
 
-func (r *yamlReader) object(n *yaml.Node, depth int) (map[string]any, error) {
+func (r *yamlReader) object(n *yaml.Node, at place, depth int) (map[string]any, error) {
 	object := map[string]any{}
 	var merges []*yaml.Node
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -84,23 +124,71 @@ func (r *yamlReader) object(n *yaml.Node, depth int) (map[string]any, error) {
 			continue
 		case seen:
 			return nil, errorAt(key.Line, "duplicate key %q", key.Value)
+		case key.Style == 0 && strings.HasPrefix(key.Value, "\u00a0"): // it looks indented, but belongs to the outer object
+			return nil, errorAt(key.Line, "the key %q begins with a space", key.Value)
 		}
+
 		var err error
-		if object[key.Value], err = r.value(value, depth+1); err != nil {
+		if isMissing(value) {
+			object[key.Value], err = r.missingValue(n, key, at)
+		} else {
+			object[key.Value], err = r.value(value, at.below(key.Value), depth+1)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
+
 	for _, m := range merges {
-		if err := r.merge(object, m, depth); err != nil {
+		if err := r.merge(object, m, at, depth); err != nil {
 			return nil, err
 		}
 	}
 	return object, nil
 }
 
+const takenForComment = "has no value, because # begins a comment; put the value in quotes"
+
+// isMissing reports whether YAML has made a null where nothing is written.
+func isMissing(n *yaml.Node) bool {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	return n.Kind == yaml.ScalarNode && n.Value == "" && n.Style == 0 && n.ShortTag() == "!!null"
+}
+
+// missingValue returns what a key without a value stands for. That is an error if it looks like a typo, or if null would remove something.
+func (r *yamlReader) missingValue(object, key *yaml.Node, at place) (any, error) {
+	isInBraces := object.Style&yaml.FlowStyle != 0
+	isSameAsNoField := slices.Contains([]string{"labels", "ttl"}, key.Value)
+
+	switch {
+	case r.hasValueAsComment(key.Line):
+		return nil, errorAt(key.Line, "%q %s", key.Value, takenForComment)
+	case isInBraces && strings.Contains(key.Value, ":"):
+		return nil, errorAt(key.Line, "%q has no value; put a space after the colon", key.Value)
+	case isInBraces:
+		return nil, errorAt(key.Line, "%q has no value; add one, or put a value that contains a comma in quotes", key.Value)
+	case r.purpose == asPatch, at == inResource && !isSameAsNoField:
+		return nil, errorAt(key.Line, `%q has no value; write null or "" if you mean that`, key.Value)
+	case at == inText:
+		return "", nil
+	}
+	return nil, nil
+}
+
+// hasValueAsComment reports whether a line without a value goes on like "color: #f00". People put a space after the # of a comment.
+func (r *yamlReader) hasValueAsComment(line int) bool {
+	if line < 1 || line > len(r.lines) {
+		return false
+	}
+	_, comment, _ := strings.Cut(strings.ReplaceAll(r.lines[line-1], "\t", " "), " #")
+	return comment != "" && comment[0] != ' ' && comment[0] != '#'
+}
+
 // merge adds the keys of "<<" that an object does not have yet.
-func (r *yamlReader) merge(object map[string]any, n *yaml.Node, depth int) error {
-	tree, err := r.value(n, depth+1) // one level more, so that an anchor that merges itself ends
+func (r *yamlReader) merge(object map[string]any, n *yaml.Node, at place, depth int) error {
+	tree, err := r.value(n, at, depth+1) // one level more, so that an anchor that merges itself ends
 	if err != nil {
 		return err
 	}
@@ -120,36 +208,4 @@ func (r *yamlReader) merge(object map[string]any, n *yaml.Node, depth int) error
 		}
 	}
 	return nil
-}
-
-func scalar(n *yaml.Node) (any, error) {
-	switch tag := n.ShortTag(); {
-	case tag == "!!null":
-		return nil, nil
-	case tag == "!!bool":
-		return strings.EqualFold(n.Value, "true"), nil
-	case tag == "!!int", tag == "!!float":
-		return number(n)
-	case tag != "!!str" && tag != "!!timestamp" && tag != "!!merge":
-		return nil, errorAt(n.Line, "values with the YAML tag %s cannot be converted to JSON", tag)
-	}
-	return n.Value, nil
-}
-
-// number returns a number as it is written, if JSON allows that.
-func number(n *yaml.Node) (json.Number, error) {
-	text := strings.TrimPrefix(n.Value, "+")
-	digits := strings.TrimPrefix(text, "-")
-	if beginsWithDigit := digits != "" && digits[0] >= '0' && digits[0] <= '9'; beginsWithDigit && json.Valid([]byte(text)) {
-		return json.Number(text), nil
-	}
-	if len(digits) > 1 && digits[0] == '0' && digits[1] >= '0' && digits[1] <= '9' {
-		return "", errorAt(n.Line, "%s could be octal, decimal or a string; remove the leading 0, or put it in quotes", n.Value)
-	}
-	var v any
-	err := n.Decode(&v)
-	if f, isFloat := v.(float64); err != nil || isFloat && (math.IsInf(f, 0) || math.IsNaN(f)) {
-		return "", errorAt(n.Line, "%s is not a valid JSON number; put it in quotes if it is a string", n.Value)
-	}
-	return json.Number(fmt.Sprint(v)), nil
 }

@@ -29,7 +29,9 @@ func newPatch(env *command.Env) *cobra.Command {
 
 The patch can have the fields value, status, labels, ttl, owner and finalizers. Objects are merged, null removes a
 field, and anything else replaces what is stored, even a list. If somebody else changes the resource at the same time,
-the patch is applied to the result of that change.`,
+the patch is applied to the result of that change.
+
+In YAML, null must be written out. A key without a value is an error, as in "color: #f00", where # begins a comment.`,
 		Example: `  ctl resource patch widget/a -p '{"value": {"color": "blue", "size": null}}'
   ctl resource patch widget/a -p 'labels: {tier: front}'
   ctl resource patch database/shop -p 'owner: null'`,
@@ -62,18 +64,24 @@ func (o *patchOptions) read(env *command.Env) (_ map[string]any, err error) {
 		}
 	}
 
-	documents, warnings, err := parseDocuments(name, text)
-	if err != nil {
-		return nil, err
-	}
+	patch, warnings, err := parsePatch(name, text)
 	warn(env, warnings)
+	return patch, err
+}
+
+// parsePatch returns the patch in the text of a file or a flag. Warnings and errors begin with the name.
+func parsePatch(name, text string) (_ map[string]any, warnings []string, _ error) {
+	documents, warnings, err := parseDocuments(name, text, asPatch)
+	if err != nil {
+		return nil, nil, err
+	}
 
 	if len(documents) == 1 {
 		if patch, isObject := documents[0].tree.(map[string]any); isObject {
-			return patch, nil
+			return patch, warnings, nil
 		}
 	}
-	return nil, fmt.Errorf(`%s: a patch must be one object, such as {"value": {"color": "blue"}}`, name)
+	return nil, nil, fmt.Errorf(`%s: a patch must be one object, such as {"value": {"color": "blue"}}`, name)
 }
 
 // patched returns what a patch makes of a resource.
@@ -104,22 +112,18 @@ func patched(stored *api.Resource, patch map[string]any) (*api.Resource, error) 
 }
 
 func patchedLabels(stored map[string]string, patch any) (map[string]string, error) {
-	labels, err := labelsOf(patch)
-	if err != nil || patch == nil {
-		return nil, err
+	given, isObject := patch.(map[string]any)
+	if !isObject {
+		return labelsOf(patch) // null removes all labels, and anything else is an error
 	}
 
-	given, _ := patch.(map[string]any) // labelsOf has checked that
-	all := map[string]string{}
-	maps.Copy(all, stored)
-	for key, value := range labels {
-		if given[key] == nil {
-			delete(all, key)
-		} else {
-			all[key] = value
-		}
+	all := map[string]any{}
+	for key, value := range stored {
+		all[key] = value
 	}
-	return all, nil
+	maps.Copy(all, given)
+	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
+	return labelsOf(all)
 }
 
 // patchedJSON returns the new value or status. JSON that means the same stays as it is, so that it makes no new version.

@@ -52,7 +52,7 @@ func TestPrintedYAMLIsReadBackUnchanged(t *testing.T) {
 		if err := (cli.Printer{Out: &printed, Format: cli.JSON, Style: cli.Style{YAML: true}, Encode: asItIs}).JSON(nil); err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		read, err := readYAML(printed.String())
+		read, err := readYAML(printed.String(), asPatch)
 		if err != nil || len(read) != 1 || !reflect.DeepEqual(read[0].tree, want) {
 			t.Fatalf("%s is printed as\n%s\nand read as %#v, %v", text, &printed, read, err)
 		}
