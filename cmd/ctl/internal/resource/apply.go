@@ -22,6 +22,7 @@ type applyOptions struct {
 	files       []string
 	dryRun      bool
 	ifUnchanged bool
+	force       bool
 }
 
 func newApply(env *command.Env) *cobra.Command {
@@ -40,13 +41,18 @@ and a value. It may also have labels, a time to live, an owner, finalizers and a
   ttl: 90s
   value: {color: red}
 
-Applying a file replaces the resource's value, labels and time to live. The status, the owner (KIND/NAME) and the list
-of finalizers are replaced only if the file contains them. Owners are created before their children. If no extension
-defines the kind yet, the extension is created. A resource that is being deleted cannot be applied.
+Applying a file replaces the resource's value, labels and time to live. The status and the owner (KIND/NAME) are replaced
+only if the file contains them. Finalizers are added to the stored ones; to remove all, write null or []. Owners are
+created before their children. If no extension defines the kind yet, the extension is created. A resource that is being
+deleted cannot be applied.
 
-The command also accepts the output of "ctl resource inspect". The owner and the finalizers in that count only for the
-resource with the same ID, so a copy does not get them. With --if-unchanged, the command fails if a resource has changed
-since it was inspected.
+The command also accepts the output of "ctl resource inspect", and never writes its status. If the resource has a newer
+generation by now, a file that would change it is refused. Otherwise, the file's finalizers replace the stored ones. With
+--if-unchanged, the command fails after any change, even of the status. A copy, which is applied to a resource with
+another ID, gets neither the owner nor the finalizers, and is refused if it names a session.
+
+In YAML, names and labels are text, even if they look like numbers. In a value, dates and words such as "no" are strings,
+and ambiguous numbers such as 0755 and 1_000 are refused.
 
 A directory stands for its files that end in .json, .yaml or .yml, without hidden files and subdirectories.
 
@@ -56,6 +62,7 @@ A file that is named .json must be JSON. Comments, trailing commas and a leading
 	}
 	cmd.Flags().StringArrayVarP(&o.files, "file", "f", nil, "JSON or YAML `FILE`, a directory, or - for standard input; may be repeated")
 	cmd.Flags().BoolVar(&o.ifUnchanged, "if-unchanged", false, "fail unless each resource still has the meta.version that its file names")
+	cmd.Flags().BoolVar(&o.force, "force", false, "apply the output of inspect even if that overwrites newer changes")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check the resources and print what would change, but change nothing")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		wanted, err := o.read(env) // before --timeout begins, since standard input may be slow
@@ -74,6 +81,10 @@ func (o *applyOptions) read(env *command.Env) (all []declared, err error) {
 	if len(o.files) == 0 {
 		return nil, cli.Usagef("--file is required")
 	}
+	if o.force && o.ifUnchanged {
+		return nil, cli.Usagef("--force and --if-unchanged cannot be used together")
+	}
+
 	files, err := expandDirectories(o.files)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the resources: %w", err)
@@ -102,7 +113,7 @@ func (o *applyOptions) read(env *command.Env) (all []declared, err error) {
 
 func runApply(ctx context.Context, env *command.Env, c *client.Client, wanted []declared, o *applyOptions) error {
 	p, err := command.Retry(func() (*plan, error) {
-		p, err := newPlan(ctx, c, wanted, o.ifUnchanged)
+		p, err := newPlan(ctx, c, wanted, o)
 		if err != nil {
 			return nil, err
 		}
@@ -173,8 +184,12 @@ func (p *plan) located(err error) error {
 		return &at
 	}
 	if e.Field == "operations" || e.Field == "preconditions" {
-		at.Field, at.Msg = "", "the files are too large for one transaction, which is limited to 512 objects and 4 MiB"
-		at.Hint = "apply fewer resources at once"
+		return errTooLarge()
 	}
-	return &at
+	return err
+}
+
+func errTooLarge() error {
+	return errkind.New(errkind.Limit, "the files are too large for one transaction, which is limited to %d objects and 4 MiB", maxTxnEntries).
+		WithHint("apply fewer resources at once")
 }

@@ -27,7 +27,8 @@ func newEdit(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "edit [flags] KIND/NAME",
 		Short: "Edit a resource in a text editor",
-		Long: `Edit a resource as YAML, with the editor in $VISUAL or $EDITOR, or else with vi.
+		Long: `Edit a resource as YAML, with the editor in $VISUAL or $EDITOR, or else with vi. As in git, the shell runs that
+command, so put a path with spaces in quotes.
 
 You can change the value, the labels, the time to live, the owner and the finalizers. If somebody else changes one of
 these meanwhile, the command fails with the exit code 6. The status is not shown, and its changes are kept.
@@ -117,9 +118,10 @@ func editableText(r *api.Resource) (string, error) {
 		return "", err
 	}
 
-	// With the ID and the version, "apply --if-unchanged" accepts the file of an edit that has failed.
-	const footer = "# These lines say which version you are editing.\nid: %q\nmeta: {version: {index: %d}}\n"
-	return text.String() + fmt.Sprintf(footer, r.ID, r.Meta.Version.Index), nil
+	// With the ID and the version, "apply --if-unchanged" accepts the file of an edit that has failed. With the generation, a plain
+	// apply of that file overwrites no newer change.
+	const footer = "# These lines say which version you are editing.\nid: %q\nmeta: {generation: %d, version: {index: %d}}\n"
+	return text.String() + fmt.Sprintf(footer, r.ID, r.Meta.Generation, r.Meta.Version.Index), nil
 }
 
 // storeEdit stores the text of an edit, unless somebody else has changed what the editor has shown.
@@ -163,7 +165,7 @@ func sameEditable(a, b *api.Resource) bool {
 var errConcurrent = errors.New("changed concurrently")
 
 // errChangedMeanwhile is a refusal, and not errkind.OutOfSequence, because another attempt would fail too.
-func errChangedMeanwhile(stored *api.Resource, when string) error {
+func errChangedMeanwhile(stored *api.Resource, when string) *errkind.Error {
 	return &errkind.Error{
 		Kind: errkind.Refused, Object: kinds.Resource().Noun, ID: nameOf(stored), Msg: "was changed " + when, Err: errConcurrent,
 		Hint: "to see the changes: ctl resource history " + display.ShellWord(nameOf(stored)),
@@ -174,7 +176,7 @@ func errChangedMeanwhile(stored *api.Resource, when string) error {
 func keptIn(file string, err error) error {
 	next := "to store it, once it is correct: ctl resource apply --if-unchanged -f "
 	if errors.Is(err, errConcurrent) || errkind.Is(err, errkind.NotFound) {
-		next = "to compare it with what is stored now: ctl resource apply --dry-run -f "
+		next = "to compare it with what is stored now: ctl resource apply --dry-run --force -f "
 	}
 	return &cli.Detailed{Err: err, Lines: []string{"your edit is kept in " + file, next + display.ShellWord(file)}}
 }

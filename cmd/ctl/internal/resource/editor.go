@@ -7,29 +7,40 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"slices"
+	"strings"
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/terminal/cli"
 )
 
-// findEditor returns the user's editor with its arguments.
+// findEditor returns the command that edits the file whose name is appended to it.
 func findEditor(env *command.Env) ([]string, error) {
 	visual, _ := env.Lookup("VISUAL")
 	editor, _ := env.Lookup("EDITOR")
-	words, err := values.SplitWords(cmp.Or(visual, editor))
+	line := cmp.Or(strings.TrimSpace(visual), strings.TrimSpace(editor))
 
 	switch {
-	case err != nil:
-		return nil, cli.Usagef("the editor in $VISUAL or $EDITOR is not a valid command: %v", err)
-	case len(words) > 0:
-		return words, nil
-	case !env.Streams.InIsTerminal():
+	case line == "" && !env.Streams.InIsTerminal():
 		return nil, &cli.UsageError{Msg: "there is no terminal for an editor", Hint: "set $EDITOR, or use: ctl resource patch"}
+	case line == "":
+		return []string{"vi"}, nil
+	case runtime.GOOS == "windows": // it has no sh
+		words, err := values.SplitWords(line)
+		if err != nil {
+			return nil, cli.Usagef("the editor in $VISUAL or $EDITOR is not a valid command: %v", err)
+		}
+		return words, nil
+	case line == ":" || strings.ContainsAny(line, shellSyntax):
+		return []string{"/bin/sh", "-c", line + ` "$@"`, line}, nil
 	}
-	return []string{"vi"}, nil
+	return []string{line}, nil
 }
+
+// shellSyntax has the characters for which git runs an editor with the shell. Users write $EDITOR so that it works there.
+const shellSyntax = "|&;<>()$`\\\"' \t\n*?[#~=%"
 
 // writeDraft writes a temporary file that only the user can read, and returns its name.
 func writeDraft(env *command.Env, text string) (string, error) {

@@ -33,10 +33,12 @@ type declared struct {
 
 	hasOwner, hasFinalizers bool // the file has the field, even if that is empty
 
-	// isInspected is set for the output of inspect, which describes the resource with this ID and version. Either may be missing.
+	// isInspected is set for the output of inspect, which describes the resource with this ID at this version. Any of these may be missing.
 	isInspected bool
 	id          string
 	version     uint64
+	generation  uint64
+	hasSession  bool
 }
 
 // FullName returns KIND/NAME.
@@ -193,9 +195,12 @@ func (r *declared) setField(key string, value any) (err error) {
 		r.id, _ = value.(string)
 		r.isInspected = true
 	case "meta":
-		r.version = versionIn(value)
+		err = r.setMeta(value)
 		r.isInspected = true
-	case "sessionId", "deletedAt":
+	case "sessionId":
+		r.hasSession = value != nil && value != ""
+		r.isInspected = true
+	case "deletedAt":
 		r.isInspected = true
 	default:
 		known := []string{"kind", "name", "labels", "ttl", "owner", "finalizers", "value", "status"}
@@ -263,15 +268,27 @@ func finalizersOf(value any) (names []string, _ error) {
 	return names, nil
 }
 
-// versionIn returns the version in the field meta, or 0. Only --if-unchanged needs it, so nothing in that field is an error.
-func versionIn(meta any) uint64 {
+// setMeta takes the numbers that protect newer changes, and ignores the rest of the field meta.
+func (r *declared) setMeta(meta any) (err error) {
 	version, _ := memberOf(meta, "version")
-	index, _ := memberOf(version, "index")
-	number, err := strconv.ParseUint(fmt.Sprint(index), 10, 64)
-	if err != nil {
-		return 0
+	if r.version, err = countIn(version, "index"); err != nil {
+		return fmt.Errorf("version: %w", err)
 	}
-	return number
+	r.generation, err = countIn(meta, "generation")
+	return err
+}
+
+// countIn returns a number in an object, or 0 if it is missing. inspect prints such numbers as strings.
+func countIn(object any, key string) (uint64, error) {
+	value, _ := memberOf(object, key)
+	if value == nil {
+		return 0, nil
+	}
+	count, err := strconv.ParseUint(fmt.Sprint(value), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %v is not a whole number", key, value)
+	}
+	return count, nil
 }
 
 func ttlOf(value any) (*types.Duration, error) {

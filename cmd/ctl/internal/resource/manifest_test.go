@@ -74,6 +74,7 @@ func cases() map[string]string {
 		head + "value: !!bool yes":                         "f:3: yes is not a boolean; write true or false",
 		head + "value: 1\nlabels: {a: ~}":                  "f:1: labels: a: is null; put it in quotes if it is a string",
 		"kind: w\nname: null\nvalue: 1":                    "f:1: name: is null; put it in quotes if it is a string",
+		head + "value: 1\nmeta: {generation: x}":           "f:1: meta: generation: x is not a whole number",
 		head + "value: .inf":                               "f:3: .inf is not a valid JSON number; put it in quotes if it is a string",
 		head + "value: !Ref x":                             "f:3: values with the YAML tag !Ref cannot be converted to JSON",
 		head + "value: {[a]: 1}":                           "f:3: a key must be a string",

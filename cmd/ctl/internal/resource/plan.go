@@ -3,7 +3,6 @@ package resource
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"holdfast/api"
@@ -32,20 +31,29 @@ type step struct {
 	after  kinds.Object
 }
 
+// maxTxnEntries is the number of operations, and of preconditions, that the managers accept in a transaction.
+const maxTxnEntries = 512
+
 // newPlan compares the wanted resources with those in the cluster. Its reads need not show one revision, since the transaction checks them.
-func newPlan(ctx context.Context, c *client.Client, wanted []declared, ifUnchanged bool) (*plan, error) {
-	p, hasExtension := &plan{}, map[string]bool{}
-	for _, w := range ownersFirst(wanted) {
-		if kind := strings.ToLower(w.Kind); !hasExtension[kind] {
-			if err := p.addExtension(ctx, c, w); err != nil {
+func newPlan(ctx context.Context, c *client.Client, wanted []declared, o *applyOptions) (*plan, error) {
+	p := &plan{}
+	for pending := lookupsFor(ownersFirst(wanted)); len(pending) > 0; {
+		found, err := readBatch(ctx, c, pending)
+		if err != nil {
+			return nil, err
+		}
+		for i, object := range found {
+			if l := pending[i]; l.isExtension {
+				p.addExtension(object.GetExtension(), l.source)
+			} else if err := p.addResource(object.GetResource(), l.source, o); err != nil {
 				return nil, err
 			}
-			hasExtension[kind] = true
 		}
+		pending = pending[len(found):]
 
-		// The read of the extension has shown the current revision, so this one need not ask the leader.
-		if err := p.addResource(client.ReadAtLeast(ctx, c.Revision()), c, w, ifUnchanged); err != nil {
-			return nil, err
+		// Reading the rest of a huge file could take until the timeout, which would hide the reason.
+		if len(p.steps) > 0 && len(p.preconditions) > maxTxnEntries {
+			return nil, errTooLarge()
 		}
 	}
 	p.revision = c.Revision()
@@ -75,36 +83,42 @@ func ownersFirst(wanted []declared) (sorted []declared) {
 	return sorted
 }
 
-func (p *plan) addExtension(ctx context.Context, c *client.Client, w declared) error {
-	_, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: w.Kind})
-	if !errkind.Is(err, errkind.NotFound) {
-		return err
+func (p *plan) addExtension(stored *api.Extension, w declared) {
+	if stored == nil {
+		p.require(&holdfast.Precondition{Kind: holdfast.Kind_KIND_EXTENSION, Name: w.Kind}, 0)
+		p.steps = append(p.steps, step{source: w, after: &api.Extension{Annotations: api.Annotations{Name: w.Kind}}})
 	}
-	p.require(&holdfast.Precondition{Kind: holdfast.Kind_KIND_EXTENSION, Name: w.Kind}, 0)
-	p.steps = append(p.steps, step{source: w, after: &api.Extension{Annotations: api.Annotations{Name: w.Kind}}})
-	return nil
 }
 
-func (p *plan) addResource(ctx context.Context, c *client.Client, w declared, ifUnchanged bool) error {
-	name := w.Annotations.Name
-	found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: name})
-	if err != nil && !errkind.Is(err, errkind.NotFound) {
-		return err
-	}
-	stored := found.GetObject().GetResource()
-	if err := checkApplicable(stored, w, ifUnchanged); err != nil {
+func (p *plan) addResource(stored *api.Resource, w declared, o *applyOptions) error {
+	if err := checkApplicable(stored, w, o.ifUnchanged); err != nil {
 		return err
 	}
 
-	if isCopy := w.isInspected && (stored == nil || stored.ID != w.id); isCopy {
-		p.warnOfCopy(stored, w)
-		w.hasOwner, w.hasFinalizers = false, false
+	w.Resource = w.Copy() // another attempt needs the file as it was read
+	if w.isInspected {
+		p.warnings = append(p.warnings, w.dropObserved(stored)...)
 	}
 
-	p.require(&holdfast.Precondition{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: name}, stored.GetMeta().Version.Index)
-	if after := merged(stored, w); !after.Equal(stored) {
-		p.steps = append(p.steps, step{source: w, before: stored, after: after})
+	// Only a file that names a version can mean to drop a finalizer, and --force disregards that version. An empty list always drops all.
+	isRefusedIfChanged := w.isOutdated(stored) && !o.force
+	replacesFinalizers := len(w.Finalizers) == 0 || w.isCurrent(stored) || isRefusedIfChanged
+	if !replacesFinalizers {
+		w.Finalizers = kinds.AddFinalizers(stored.GetFinalizers(), w.Finalizers)
 	}
+
+	object := &holdfast.Precondition{Kind: holdfast.Kind_KIND_RESOURCE, ResourceKind: w.Kind, Name: w.Annotations.Name}
+	p.require(object, stored.GetMeta().Version.Index)
+
+	after := merged(stored, w)
+	switch {
+	case after.Equal(stored):
+		return nil
+	case isRefusedIfChanged:
+		e := errChangedMeanwhile(stored, fmt.Sprintf("after generation %d, which %s names", w.generation, w.Position))
+		return e.WithHint("%s; to overwrite them, add --force", e.Hint)
+	}
+	p.steps = append(p.steps, step{source: w, before: stored, after: after})
 	return nil
 }
 
@@ -114,25 +128,15 @@ func checkApplicable(stored *api.Resource, w declared, ifUnchanged bool) error {
 		return errkind.New(errkind.Refused, "is being deleted%s", command.AndWaitsFor(stored)).On(w.Position+":", w.FullName()).
 			WithHint("to change it meanwhile, use ctl resource patch; to apply it, first run: ctl resource wait --for delete %s",
 				display.ShellWord(w.FullName()))
-	case !ifUnchanged:
-		return nil
-	case stored == nil:
+	case ifUnchanged && stored == nil:
 		return errkind.New(errkind.Refused, "does not exist any more").On(w.Position+":", w.FullName())
-	case stored.Meta.Version.Index != w.version:
+	case ifUnchanged && stored.Meta.Version.Index != w.version:
 		return errChangedMeanwhile(stored, fmt.Sprintf("after revision %d, which %s names", w.version, w.Position))
+	case w.hasSession && !w.describes(stored): // the copy would either vanish with a stranger's session, or outlive it unexpectedly
+		return errkind.New(errkind.Refused, "names a session, but is not the resource that was inspected").On(w.Position+":", w.FullName()).
+			WithHint("to store it without that session, remove sessionId from the file")
 	}
 	return nil
-}
-
-// warnOfCopy says that the output of inspect gives another resource neither an owner nor finalizers, if that makes a difference.
-// The copy would be deleted with a stranger, or wait for a cleanup that nobody does.
-func (p *plan) warnOfCopy(stored *api.Resource, w declared) {
-	ownerDiffers := w.hasOwner && !strings.EqualFold(w.Owner, stored.GetOwner())
-	finalizersDiffer := w.hasFinalizers && !slices.Equal(w.Finalizers, stored.GetFinalizers())
-	if ownerDiffers || finalizersDiffer {
-		p.warnings = append(p.warnings, fmt.Sprintf("%s: the owner and the finalizers are left out, because %s is not the resource that was "+
-			"inspected; to set them, use a file without id, meta and annotations", w.Position, w.FullName()))
-	}
 }
 
 // require adds the precondition that an object has a version or, if that is 0, does not exist.
