@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
@@ -17,8 +16,7 @@ import (
 func (o *lsOptions) printTree(ctx context.Context, env *command.Env, c *client.Client, selected []*api.Resource) error {
 	owned := selected
 	if o.isNarrowed && len(selected) > 0 {
-		// One list costs no more than a plain ls. Asking for the children of each resource would take a request for each.
-		all, err := command.FindAs[*api.Resource](ctx, c, kinds.Resource(), holdfast.Selector{Where: "." + kinds.FieldOwner})
+		all, err := findDescendants(ctx, c, selected)
 		switch {
 		case errkind.Is(err, errkind.NotAllowed):
 			env.Notef("warning: descendants may be missing, because you may not list all kinds")

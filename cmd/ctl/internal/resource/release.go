@@ -78,7 +78,7 @@ func releaseSelected(ctx context.Context, env *command.Env, c *client.Client, se
 	}
 
 	found := false
-	err = eachSelected(ctx, env, c, where, func(ctx context.Context, r *api.Resource) error {
+	err = eachSelected(ctx, env, c, selection{where: where}, func(ctx context.Context, r *api.Resource) error {
 		if !slices.Contains(r.Finalizers, finalizer) {
 			return nil
 		}

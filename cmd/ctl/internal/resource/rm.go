@@ -87,7 +87,7 @@ func (o *rmOptions) removeSelected(ctx context.Context, c *client.Client) error 
 	}
 
 	matches, remains := false, false
-	err = eachSelected(ctx, o.env, c, where, func(ctx context.Context, r *api.Resource) error {
+	err = eachSelected(ctx, o.env, c, selection{where: where, keysOnly: true}, func(ctx context.Context, r *api.Resource) error {
 		marked, _, err := o.remove(ctx, c, r, nameOf(r), r.Meta.Version.Index)
 		matches, remains = true, remains || marked != nil
 		return err
@@ -114,7 +114,10 @@ func (o *rmOptions) remove(
 	ctx context.Context, c *client.Client, r *api.Resource, arg string, version uint64,
 ) (marked *api.Resource, revision uint64, _ error) {
 	remove := &holdfast.Remove{Kind: holdfast.Kind_KIND_RESOURCE, ID: r.ID, Version: version, Purge: o.purge}
-	reply, err := commitOne(ctx, c, r, &holdfast.Operation{Op: &holdfast.Operation_Remove{Remove: remove}})
+
+	// The finalizers come only together with the value, which is too much to download for each match of a selector.
+	isSelected := version != 0
+	reply, err := commitOne(ctx, c, r, &holdfast.Operation{Op: &holdfast.Operation_Remove{Remove: remove}}, isSelected)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -24,9 +24,11 @@ func resolve(ctx context.Context, c *client.Client, arg string) (*api.Resource, 
 	return command.ResolveAs[*api.Resource](ctx, c, kinds.Resource(), arg)
 }
 
-// commitOne runs a transaction with one operation on a resource.
-func commitOne(ctx context.Context, c *client.Client, r *api.Resource, op *holdfast.Operation) (*holdfast.TxnResponse, error) {
-	reply, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{op}})
+// commitOne runs a transaction with one operation on a resource. With keysOnly, the reply lacks the resource's content.
+func commitOne(
+	ctx context.Context, c *client.Client, r *api.Resource, op *holdfast.Operation, keysOnly bool,
+) (*holdfast.TxnResponse, error) {
+	reply, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{op}, KeysOnly: keysOnly})
 
 	// The user has not written the transaction, so the error must not speak of it.
 	if e, ok := errors.AsType[*errkind.Error](err); ok && strings.HasPrefix(e.Field, "operations[") {
@@ -45,7 +47,7 @@ func commitOne(ctx context.Context, c *client.Client, r *api.Resource, op *holdf
 
 // update stores a resource. It fails with errkind.OutOfSequence if the resource has changed since it was read.
 func update(ctx context.Context, c *client.Client, r *api.Resource) (*api.Resource, error) {
-	reply, err := commitOne(ctx, c, r, updateOf(r))
+	reply, err := commitOne(ctx, c, r, updateOf(r), false)
 	if err != nil {
 		return nil, err
 	}
@@ -91,13 +93,31 @@ func requiredSelector(s *listing.Selector) (string, error) {
 	return where, err
 }
 
+// selection is a selector, and how much of each resource a command needs.
+type selection struct {
+	where    string
+	keysOnly bool
+}
+
+// find returns the resources that match, or only those among them with one of the IDs.
+func (s selection) find(ctx context.Context, c *client.Client, ids ...string) (all []*api.Resource, _ error) {
+	request := &holdfast.ListRequest{Selector: holdfast.Selector{Where: s.where, IDs: ids}, KeysOnly: s.keysOnly}
+	for o, err := range command.Find(ctx, c, kinds.Resource(), request) {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o.(*api.Resource)) //nolint:errcheck // Find has checked the kind
+	}
+	return all, nil
+}
+
 // eachSelected calls write for each resource that matches a selector, each time with a new --timeout. It goes on after a refusal.
 //
 // write must fail with errkind.OutOfSequence if its resource has changed. It is then called again, but only if the resource still matches.
 func eachSelected(
-	ctx context.Context, env *command.Env, c *client.Client, where string, write func(context.Context, *api.Resource) error,
+	ctx context.Context, env *command.Env, c *client.Client, s selection, write func(context.Context, *api.Resource) error,
 ) error {
-	all, err := command.FindAs[*api.Resource](ctx, c, kinds.Resource(), holdfast.Selector{Where: where})
+	all, err := s.find(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -105,7 +125,7 @@ func eachSelected(
 	var errs cli.Errors
 	for _, r := range all {
 		limited, cancel := env.RestartTimeout(ctx)
-		err := writeWhileSelected(limited, c, where, r, write)
+		err := writeWhileSelected(limited, c, s, r, write)
 		cancel()
 
 		if err == nil || errkind.Is(err, errkind.NotFound) { // it may have gone with its owner
@@ -123,7 +143,7 @@ func eachSelected(
 }
 
 func writeWhileSelected(
-	ctx context.Context, c *client.Client, where string, r *api.Resource, write func(context.Context, *api.Resource) error,
+	ctx context.Context, c *client.Client, s selection, r *api.Resource, write func(context.Context, *api.Resource) error,
 ) error {
 	err := write(ctx, r)
 	if !errkind.Is(err, errkind.OutOfSequence) {
@@ -131,7 +151,7 @@ func writeWhileSelected(
 	}
 
 	_, err = command.Retry(func() (struct{}, error) {
-		found, err := command.FindAs[*api.Resource](ctx, c, kinds.Resource(), holdfast.Selector{Where: where, IDs: []string{r.ID}})
+		found, err := s.find(ctx, c, r.ID)
 		if err == nil && len(found) > 0 {
 			err = write(ctx, found[0])
 		}
