@@ -190,6 +190,6 @@ func (p *plan) located(err error) error {
 }
 
 func errTooLarge() error {
-	return errkind.New(errkind.Limit, "the files are too large for one transaction, which is limited to %d objects and 4 MiB", maxTxnEntries).
-		WithHint("apply fewer resources at once")
+	const format = "the files are too large for one transaction, which is limited to %d objects and 4 MiB"
+	return errkind.New(errkind.Limit, format, maxTxnEntries).WithHint("apply fewer resources at once")
 }

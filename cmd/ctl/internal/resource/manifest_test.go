@@ -42,10 +42,14 @@ func cases() map[string]string {
 		head + "value: {}": "f:1 w/a {}",
 		"---\n" + head + "value: 1\n---\n---\n- {kind: w, name: b, value: null}\n- {kind: p, name: 7, value: [], status: ok}": `f:2 w/a 1; ` +
 			`f:7 w/b null; f:8 p/7 [] "ok"`,
-		head + "value: 1\nttl: 90s\nlabels:\n  v: 1.10\n  on: true\n  empty:":            "f:1 w/a 1 map[empty: on:true v:1.10] 1m30s",
-		head + "value: 1\nttl: 1w1d12h":                                                  "f:1 w/a 1 map[] 204h0m0s",
-		head + "labels:\nttl:\nvalue:\n  a: # later\n  b:\n  -\n  c: #comment\n    d: 1": `f:1 w/a {"a":null,"b":[null],"c":{"d":1}}`,
-		head + "value: [-.12345678901234567890123, 1., +1.e3]":                           "f:1 w/a [-0.12345678901234567890123,1,1e3]",
+		head + "value: 1\nttl: 90s\nlabels:\n  v: 1.10\n  on: true\n  empty:": "f:1 w/a 1 map[empty: on:true v:1.10] 1m30s",
+
+		head + "value: 1\nttl: 1w1d12h": "f:1 w/a 1 map[] 204h0m0s",
+
+		head + "labels:\nttl:\nvalue:\n  a: # later\n  b:\n  -\n  c: #comment\n    d: 1": "" +
+			`f:1 w/a {"a":null,"b":[null],"c":{"d":1}}`,
+		head + "value: [-.12345678901234567890123, 1., +1.e3]": "" +
+			"f:1 w/a [-0.12345678901234567890123,1,1e3]",
 		head + "value: [no, 2026-01-02, 12:30, 1.10, 9007199254740993, '1', ~, True]": `f:1 w/a ["no","2026-01-02","12:30",` +
 			`1.10,9007199254740993,"1",null,true]`,
 		head + "value: [0x10, 0o17, +1, .5, 1e3]":                     "f:1 w/a [16,15,1,0.5,1e3]",
@@ -69,19 +73,27 @@ func cases() map[string]string {
 		"{\"kind\":\"w\",\n\"kind\":\"p\"}": `f:2: duplicate key "kind"`,
 		head + "value: 0755": "f:3: 0755 could be octal, decimal or a string; " +
 			"remove the leading 0, or put it in quotes",
-		head + "value: 11_1":                               "f:3: 11_1 could be a number or a string; write it as JSON does, or put it in quotes",
-		head + "value: 0b11":                               "f:3: 0b11 could be a number or a string; write it as JSON does, or put it in quotes",
-		head + "value: !!bool yes":                         "f:3: yes is not a boolean; write true or false",
-		head + "value: 1\nlabels: {a: ~}":                  "f:1: labels: a: is null; put it in quotes if it is a string",
-		"kind: w\nname: null\nvalue: 1":                    "f:1: name: is null; put it in quotes if it is a string",
-		head + "value: 1\nmeta: {generation: x}":           "f:1: meta: generation: x is not a whole number",
-		head + "value: .inf":                               "f:3: .inf is not a valid JSON number; put it in quotes if it is a string",
-		head + "value: !Ref x":                             "f:3: values with the YAML tag !Ref cannot be converted to JSON",
-		head + "value: {[a]: 1}":                           "f:3: a key must be a string",
-		head + "value: &a [*a]":                            "f:3: the value is nested more than 100 levels deep",
-		head + "value: &a {<<: *a}":                        "f:3: the value is nested more than 100 levels deep",
-		`{"value":` + deep + `}`:                           "f:1: the value is nested more than 100 levels deep",
-		laughs:                                             "f:4: the YAML aliases expand to more data than a transaction can hold",
+		head + "value: 11_1": "" +
+			"f:3: 11_1 could be a number or a string; write it as JSON does, or put it in quotes",
+		head + "value: 0b11": "" +
+			"f:3: 0b11 could be a number or a string; write it as JSON does, or put it in quotes",
+		head + "value: !!bool yes": "" +
+			"f:3: yes is not a boolean; write true or false",
+		head + "value: 1\nlabels: {a: ~}": "" +
+			"f:1: labels: a: is null; put it in quotes if it is a string",
+		"kind: w\nname: null\nvalue: 1": "" +
+			"f:1: name: is null; put it in quotes if it is a string",
+		head + "value: 1\nmeta: {generation: x}": "" +
+			"f:1: meta: generation: x is not a whole number",
+		head + "value:\n  a: nginx:1\n  b:\n    http://x": "" +
+			`f:1 w/a {"a":"nginx:1","b":"http://x"}`,
+		head + "value: .inf":        "f:3: .inf is not a valid JSON number; put it in quotes if it is a string",
+		head + "value: !Ref x":      "f:3: values with the YAML tag !Ref cannot be converted to JSON",
+		head + "value: {[a]: 1}":    "f:3: a key must be a string",
+		head + "value: &a [*a]":     "f:3: the value is nested more than 100 levels deep",
+		head + "value: &a {<<: *a}": "f:3: the value is nested more than 100 levels deep",
+		`{"value":` + deep + `}`:    "f:1: the value is nested more than 100 levels deep",
+		laughs:                      "f:4: the YAML aliases expand to more data than a transaction can hold",
 		head + "value: 1\n---\nkind: W\nname: A\nvalue: 2": "f:5: W/A is already defined at f:1",
 	}
 }
@@ -98,7 +110,7 @@ func TestParse(t *testing.T) {
 }
 
 func TestNamesAndLabelsAreText(t *testing.T) {
-	for _, text := range []string{"11_1", "007", "0x1F", "0o17", "0b1", "+1", ".5", "1.", "1e3", "1.10", "True", ".inf", "2026-1-2", "1:30"} {
+	for _, text := range strings.Fields("11_1 007 0x1F 0o17 0b1 +1 .5 1. 1e3 1.10 True .inf 2026-1-2 1:30") {
 		for _, form := range []string{
 			"{kind: X, name: X, labels: {X: X}, owner: X, finalizers: [X], value: 1}",
 			"{kind: X, annotations: {name: X, labels: {X: X}}, owner: X, finalizers: [X], value: 1}",
@@ -134,6 +146,7 @@ func TestMissingValues(t *testing.T) {
 		{"value:\n  colors:\n  - #f00\n  - red", `f:3: an element ` + comment, false},
 		{"labels:\n  channel: #ops\nvalue: 1", `f:2: "channel" ` + comment, false},
 		{"value: {size:3}", `f:1: "size:3" has no value; put a space after the colon`, false},
+		{"value:\n  size:3", `f:2: "size:3" would be one string; put a space after the colon, or put it in quotes`, false},
 		{"value: {note: a, b}", `f:1: "b" has no value; add one, or put a value that contains a comma in quotes`, false},
 		{"value:", `f:1: "value" ` + plain, false},
 		{"status:\nvalue: 1", `f:1: "status" ` + plain, false},
@@ -167,6 +180,7 @@ func TestHints(t *testing.T) {
 		"kind:\u00a0w\nname: a\nvalue: 1":         "line 1 has a no-break space",
 		head + "value:\n  a:\n  \u00a0\u00a0b: 1": "line 5 has a no-break space",
 		head + "value:\n\ta: 1":                   "indent with spaces, not tabs",
+		head + "value: {color: #f00}":             "; in line 3, # begins a comment",
 		head + "value: @a":                        "quote values that begin with @",
 		head + "value: Zo\xeb\n# more":            "f:3: the text is not valid UTF-8",
 		head + "value: \x1b[0m":                   "f:3: YAML does not allow control characters",

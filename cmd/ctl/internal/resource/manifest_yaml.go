@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -77,7 +78,13 @@ func explainSyntax(err error, text string) error {
 	if line, why := yamlhint.Encoding(err.Error(), text); line > 0 {
 		return errorAt(line, "%s", why)
 	}
-	return fmt.Errorf("the file is not valid JSON or YAML: %s", yamlhint.WithSyntax(strings.TrimPrefix(err.Error(), "yaml: ")))
+
+	why := yamlhint.WithSyntax(strings.TrimPrefix(err.Error(), "yaml: "))
+	hidesBrace := regexp.MustCompile(`^[^#]*\{[^#]*: #[^ ][^{]*\}`).MatchString // as in {color: #f00}
+	if i := slices.IndexFunc(splitLines(text), hidesBrace); i >= 0 {
+		why += fmt.Sprintf("; in line %d, # begins a comment, so put the value in quotes", i+1)
+	}
+	return fmt.Errorf("the file is not valid JSON or YAML: %s", why)
 }
 
 func (r *yamlReader) value(n *yaml.Node, at place, depth int) (any, error) {
@@ -126,6 +133,8 @@ func (r *yamlReader) object(n *yaml.Node, at place, depth int) (map[string]any, 
 			return nil, errorAt(key.Line, "duplicate key %q", key.Value)
 		case key.Style == 0 && strings.HasPrefix(key.Value, "\u00a0"): // it looks indented, but belongs to the outer object
 			return nil, errorAt(key.Line, "the key %q begins with a space", key.Value)
+		case value.Line > key.Line && looksLikeMember(value):
+			return nil, errorAt(value.Line, "%.60q would be one string; put a space after the colon, or put it in quotes", value.Value)
 		}
 
 		var err error
@@ -145,6 +154,13 @@ func (r *yamlReader) object(n *yaml.Node, at place, depth int) (map[string]any, 
 		}
 	}
 	return object, nil
+}
+
+// looksLikeMember reports whether an unquoted string has the form KEY:VALUE, and is no URL.
+func looksLikeMember(n *yaml.Node) bool {
+	key, rest, hasColon := strings.Cut(n.Value, ":")
+	isPlainString := n.Kind == yaml.ScalarNode && n.Style == 0 && n.ShortTag() == "!!str"
+	return isPlainString && hasColon && !strings.Contains(key, " ") && !strings.HasPrefix(rest, "//")
 }
 
 const takenForComment = "has no value, because # begins a comment; put the value in quotes"
