@@ -160,7 +160,8 @@ func (c choice) planAccept(slots []*resident) error {
 		case r.home.GetNodeID() == to.GetNodeID() && (to == nil || !c.waits(r)): // it may wait because its home lacks one of its volumes
 			continue
 		case to != nil && len(c.moves) > 0 && c.moves[0].home.GetNodeID() != r.home.GetNodeID():
-			return errkind.New(errkind.Refused, "its tasks wait for several nodes, whose data cannot all be on one").WithHint("choose one with --slot")
+			return errkind.New(errkind.Refused, "its tasks wait for several nodes, whose data cannot all be on one").
+				WithHint("choose one with --slot")
 		}
 		if err := c.send(r, to); err != nil {
 			return err

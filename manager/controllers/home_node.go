@@ -3,6 +3,7 @@ package controllers
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -16,7 +17,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// maxPassed is how many slots, and how many further volumes, one call passes on. They must fit into a transaction, so the caller repeats it.
+// maxPassed is how many slots, and how many further volumes, one call passes on. They must fit into a transaction, so the caller repeats
+// it.
 const maxPassed = 32
 
 // PassHomes implements holdfast.HomesServer.
@@ -72,7 +74,10 @@ func (p *passing) carryOut() (*holdfast.PassHomesResponse, error) {
 	if err := p.passUnused(records); err != nil {
 		return nil, err
 	}
-	return reply, p.write()
+	if err := p.write(); err != nil {
+		return nil, err
+	}
+	return reply, p.passEarlier()
 }
 
 func (p *passing) findTarget() error {
@@ -94,9 +99,38 @@ func (p *passing) findTarget() error {
 	return nil
 }
 
-// passes reports whether the request is about a volume. If the new node has a record of it, its volume with that name has other data.
+// passes reports whether the request is about a volume, and the new node's volume with that name is not known to have other data.
 func (p *passing) passes(name string) bool {
-	return p.All || slices.Contains(p.Volumes, name) && (p.to == nil || copies.Get(p.tx, p.to.NodeID, name) == nil)
+	if p.All || p.to == nil {
+		return p.All || slices.Contains(p.Volumes, name)
+	}
+
+	// The machine may have had that copy as another node. A hostname cannot prove that it has the data, but is reason enough to ask.
+	isOther := func(v *api.LocalVolume) bool {
+		return v.NodeID == p.to.NodeID || (v.NodeID != p.FromNodeID && v.Earlier && strings.EqualFold(v.Hostname, p.to.Hostname))
+	}
+	return slices.Contains(p.Volumes, name) && !slices.ContainsFunc(copies.Named(p.tx, name), isOther)
+}
+
+// passEarlier lets a machine that has joined again take its earlier copies along. What it has just inherited is no such copy.
+func (p *passing) passEarlier() error {
+	if p.All || p.to == nil || store.Nodes.Get(p.tx, p.FromNodeID).GetStatus().State == api.NodeStatus_READY {
+		return nil
+	}
+
+	records := slices.DeleteFunc(copies.On(p.tx, p.FromNodeID), func(v *api.LocalVolume) bool {
+		return !v.Earlier || !strings.EqualFold(v.Hostname, p.to.Hostname)
+	})
+	for _, v := range records[:min(len(records), 2*maxPassed)] {
+		_, err := store.LocalVolumes.Delete(p.tx, v.ID)
+		if err == nil && copies.Get(p.tx, p.to.NodeID, v.Annotations.Name) == nil {
+			err = copies.Edit(p.tx, p.to, v.Annotations.Name, func(next *api.LocalVolume) { next.Earlier, next.Writers = true, v.Writers })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkStopped fails if a slot still writes at its old home, so that no copy of its data can be complete.

@@ -12,6 +12,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
+	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
@@ -358,7 +359,9 @@ func TestWaitingSlotHoldsUpNoOther(t *testing.T) {
 
 func TestNewNodeInheritsWhatItHas(t *testing.T) {
 	withVolume(t, 1, plain, func(w *world) {
-		w.service("db", all(writing("orders"), func(s *api.ServiceSpec) { s.Task.Placement = &api.Placement{Constraints: []string{"node.id!=b"}} }))
+		w.service("db", all(writing("orders"), func(s *api.ServiceSpec) {
+			s.Task.Placement = &api.Placement{Constraints: []string{"node.id!=b"}}
+		}))
 		w.service("gone", all(writing("archive"), pinnedTo("a")))
 		w.wantNodes("db", "1@a")
 		w.removeService("gone")
@@ -390,6 +393,43 @@ func TestNewNodeInheritsWhatItHas(t *testing.T) {
 		}
 		w.wantNodes("web", "1@b")
 	})
+}
+
+// The data moves from a to b, and a joins again as c. Its volume is still the earlier copy.
+func TestEarlierCopyOutlastsTheIDOfItsNode(t *testing.T) {
+	for _, isReplaced := range []bool{false, true} {
+		withVolume(t, 1, plain, func(w *world) {
+			server := &controllers.Server{Store: w.store}
+			pass := func(from, to string) (moves int) {
+				r := &holdfast.PassHomesRequest{FromNodeID: from, ToNodeID: to, Volumes: []string{"data"}}
+				reply, err := server.PassHomes(w.t.Context(), r)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return len(reply.Moves)
+			}
+
+			w.state("a", api.NodeStatus_DOWN)
+			if moves := pass("a", "b"); moves != 1 {
+				t.Fatalf("%d slots have moved", moves)
+			}
+			w.wantNodes("web", "1@b")
+
+			hostname := store.Nodes.Get(w.store.Root(), "a").Description.Hostname
+			w.node("c", func(n *api.Node) { n.Description.Hostname = hostname })
+			if isReplaced {
+				pass("a", "c")
+			}
+			if copies.Get(w.store.Root(), "c", "data").GetEarlier() != isReplaced {
+				t.Errorf("after a replacement (%t), the mark is on the wrong node", isReplaced)
+			}
+
+			w.state("b", api.NodeStatus_DOWN)
+			if pass("b", "c") > 0 {
+				t.Error("the slot has moved to the earlier copy")
+			}
+		})
+	}
 }
 
 func TestOnlyWriterStopsFirst(t *testing.T) {

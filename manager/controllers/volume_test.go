@@ -9,8 +9,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers"
 )
 
@@ -27,12 +25,6 @@ func withVolume(t *testing.T, n uint64, spec func(*api.ServiceSpec), test func(*
 }
 
 func sticky(s *api.ServiceSpec) { s.Sticky = true }
-
-func (w *world) explain() string {
-	tasks := w.tasks("web")
-	task.Sort(tasks)
-	return strings.Join(progress.Explain(w.web(), tasks, nil), "; ")
-}
 
 // The new version would work on an empty volume.
 func TestFailingUpdateNeverLeavesItsData(t *testing.T) {

@@ -90,7 +90,8 @@ func TestLargeSnapshot(t *testing.T) {
 		all = append(all, service(fmt.Sprintf("s%03d", n), strings.Repeat("x", 10_000), 1))
 	}
 	i := follow.Importer{Store: s}
-	if err := i.Reload(t.Context(), 9, &api.StoreSnapshot{Services: all, Clusters: []*api.Cluster{{ID: "swarm", RootCA: api.RootCA{CAKey: []byte("key")}}}}); err != nil {
+	swarm := []*api.Cluster{{ID: "swarm", RootCA: api.RootCA{CAKey: []byte("key")}}}
+	if err := i.Reload(t.Context(), 9, &api.StoreSnapshot{Services: all, Clusters: swarm}); err != nil {
 		t.Fatal(err)
 	}
 	if n := len(slices.Collect(store.Services.After(s.Root(), ""))); n != 700 || s.Followed() != 9 {

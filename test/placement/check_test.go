@@ -68,7 +68,8 @@ func grows(before, after store.ReadTx) string {
 		old := store.Tasks.Get(before, t.ID)
 		// The scheduler may hold a task back as it assigns it. No engine has known that task before.
 		isHeldBack := old != nil && !task.Assigned(old) && task.Assigned(t) && wanted(old) && t.DesiredState == api.TaskState_READY
-		if old != nil && (t.DesiredState < old.DesiredState && !isHeldBack || t.Status.State < old.Status.State || old.NodeID != "" && t.NodeID != old.NodeID) {
+		hasMoved := old.GetNodeID() != "" && t.NodeID != old.NodeID
+		if old != nil && (t.DesiredState < old.DesiredState && !isHeldBack || t.Status.State < old.Status.State || hasMoved) {
 			return fmt.Sprintf("%s\nwas %s", describe(t), describe(old))
 		}
 	}

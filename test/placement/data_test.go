@@ -57,7 +57,8 @@ func (e *engine) checkData(t *api.Task) {
 	}
 
 	for _, c := range e.containers {
-		isBeside := c.task.ID != t.ID && c.state == api.TaskState_RUNNING && !c.dead && c.task.ServiceAnnotations.Name == t.ServiceAnnotations.Name
+		isBeside := c.task.ID != t.ID && c.state == api.TaskState_RUNNING && !c.dead &&
+			c.task.ServiceAnnotations.Name == t.ServiceAnnotations.Name
 		// The slots of db share their volume, so its user has asked for several writers, but not for those of a removed service.
 		isUnasked := t.ServiceAnnotations.Name == broker && c.task.Slot == t.Slot || t.ServiceAnnotations.Name == "db" && c.task.ServiceID != s.ID
 		if isBeside && isUnasked {

@@ -47,7 +47,8 @@ Before you remove a manager's node, remove the manager from the Raft group with 
 machine's engine has the same hostname, this command removes the manager's node. In all other commands, the hostname
 refers to the engine's node.`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "also remove nodes that are not down")
-	cmd.Flags().BoolVar(&forgetData, "forget-data", false, "give up the node's local volumes, so that their tasks start elsewhere with empty ones")
+	cmd.Flags().BoolVar(&forgetData, "forget-data", false,
+		"give up the node's local volumes, so that their tasks start elsewhere with empty ones")
 	return cmd
 }
 

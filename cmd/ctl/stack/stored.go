@@ -14,11 +14,6 @@ import (
 // specs are the specs of a stack's services, by their names in lower case.
 type specs map[string]*api.ServiceSpec
 
-func storedSpecs(ctx context.Context, c *client.Client, stack string) (specs, error) {
-	services, err := storedServices(ctx, c, stack)
-	return specsOf(services), err
-}
-
 func specsOf(services []*api.Service) specs {
 	stored := specs{}
 	for _, s := range services {

@@ -21,7 +21,8 @@ import (
 	"holdfast/internal/terminal/display"
 )
 
-// MaxSlot bounds the size of a service: slots with higher numbers forget their home when they are vacated, and must find their volumes anew.
+// MaxSlot bounds the size of a service: slots with higher numbers forget their home when they are vacated, and must find their volumes
+// anew.
 const MaxSlot = 1000
 
 // IsKept reports whether a mount has data that a task of a service must not start without.

@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/rpc/connection"
 )
 
-// dial returns a connection to a manager of the swarm. It sends no pings, because SwarmKit's servers end connections that ping more often than
-// every five minutes.
+// dial returns a connection to a manager of the swarm. It sends no pings, because SwarmKit's servers end connections that ping more often
+// than every five minutes.
 func dial(addr string, creds credentials.TransportCredentials) (*grpc.ClientConn, error) {
 	never := keepalive.ClientParameters{Time: math.MaxInt64}
 	return connection.New(addr, creds, time.Second, grpc.WithKeepaliveParams(never))

@@ -36,7 +36,8 @@ type cluster struct {
 
 func newCluster(t *testing.T, c api.Cluster, peers ...peer) *cluster {
 	made := &cluster{t: t, peers: peers}
-	l := storetest.NewLoop(t, store.Options{ClusterID: "c", Clock: time.Now, AdmitRequest: func(r state.Request, changes []state.Change) error {
+	l := storetest.NewLoop(t, store.Options{ClusterID: "c", Clock: time.Now, AdmitRequest: func(r state.Request, changes []state.Change,
+	) error {
 		return upgrade.Admit(store.ClusterOf(made.Root()), r, changes, false)
 	}})
 	made.MemoryStore = l.Store

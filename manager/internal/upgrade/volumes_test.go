@@ -26,7 +26,8 @@ func newClusterWithData(t *testing.T) *cluster {
 	add(c, store.Tasks, &api.Task{ID: "t", ServiceID: "db", Slot: 1, NodeID: "home", SlotState: &api.SlotState{Home: "home"}})
 
 	removed := func(at uint64, node string) *api.ServiceHomes {
-		return &api.ServiceHomes{Service: "mq", Removed: at, Volumes: []string{"q-{{.Task.Slot}}"}, Homes: []*api.SlotHome{{Slot: 1, NodeID: node}}}
+		homes := []*api.SlotHome{{Slot: 1, NodeID: node}}
+		return &api.ServiceHomes{Service: "mq", Removed: at, Volumes: []string{"q-{{.Task.Slot}}"}, Homes: homes}
 	}
 	add(c, store.Releases, &api.Release{ID: "r", Homes: []*api.ServiceHomes{removed(5, "first"), removed(9, "second")}})
 	return c

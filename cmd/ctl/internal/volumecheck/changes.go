@@ -70,8 +70,8 @@ func isVolume(m *api.Mount) bool {
 	return m.GetType() == api.Mount_VOLUME || m.GetType() == api.Mount_CLUSTER
 }
 
-// CheckOptions refuses a spec that gives a volume of a service another driver or other options. An engine applies those only when it creates
-// the volume. old may be nil.
+// CheckOptions refuses a spec that gives a volume of a service another driver or other options. An engine applies those only when it
+// creates the volume. old may be nil.
 func CheckOptions(old, spec *api.ServiceSpec) error {
 	if old == nil {
 		return nil
@@ -81,7 +81,8 @@ func CheckOptions(old, spec *api.ServiceSpec) error {
 		return nil
 	}
 	return errkind.New(errkind.Refused, "the volume %s exists already, so its new driver or options would have no effect", name).
-		On("service", spec.Annotations.Name).WithHint("give the volume another name, or first remove the service, and then the volume on each node")
+		On("service", spec.Annotations.Name).
+		WithHint("give the volume another name, or first remove the service, and then the volume on each node")
 }
 
 // InRollback is Replaced for the services of a stack. planned is the dry run of its rollback to a release, which may be 0 for the default.
@@ -96,7 +97,8 @@ func InRollback(
 	if err != nil {
 		return nil, err
 	}
-	present, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}})
+	ofStack := holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}}
+	present, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), ofStack)
 
 	specs := release.Request.GetServices()
 	for _, s := range present {

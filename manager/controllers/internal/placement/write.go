@@ -20,7 +20,9 @@ func (s *summary) write(ctx context.Context, to Store, v *view, decisions []deci
 	parts.Write = func(part []decision) error {
 		var w *writer
 		if _, err := to.Update(ctx, func(tx *store.Tx) error {
-			w = &writer{tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), guard: copies.NewGuard(tx), unaddressed: map[*group]error{}}
+			w = &writer{
+				tx: tx, head: newView(tx, tx.Now()), addresses: allocator.New(tx), guard: copies.NewGuard(tx), unaddressed: map[*group]error{},
+			}
 			return w.apply(s, part)
 		}); err != nil {
 			return err

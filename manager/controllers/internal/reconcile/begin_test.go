@@ -25,7 +25,7 @@ func TestBeginning(t *testing.T) {
 		{"it was resumed", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed, interrupted}}, `updating, 2 served, from "app:0"`},
 		{"a slot had no room", scene{"1 unplaced, 2@a running old", nil, with{inUpdate, resumed}}, `updating, 1 served, from "app:0"`},
 		{"after an upgrade", scene{"1@a failed, 2@a running old", nil, with{inUpdate, resumed, upgraded}}, `updating, 2 served, from "app:0"`},
-		{"it has no record of its progress", scene{"1@a failed, 2@a running old", nil, with{inUpdate, upgraded}}, `updating, 2 served, from "app:0"`},
+		{"no record of its progress", scene{"1@a failed, 2@a running old", nil, with{inUpdate, upgraded}}, `updating, 2 served, from "app:0"`},
 		{"it was overtaken", scene{"1@a running old", nil, with{inUpdate, changedAgain}}, `updating, 1 served, from "first"`},
 		{
 			"an interrupted slot is still missed",

@@ -93,5 +93,6 @@
 //   - What counts against the parallelism: the surveyor. When a rollout fails, is held or completes: the judge.
 //
 // A rule that compares a time with clock.passed needs a timer in timers.go or in its result, or no pass is made when that time has come. A
-// rule that stores a new field must wait for the cluster format that has it. docs/reference/orchestration.md describes the rules for operators.
+// rule that stores a new field must wait for the cluster format that has it. docs/reference/orchestration.md describes the rules for
+// operators.
 package reconcile

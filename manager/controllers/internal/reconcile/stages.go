@@ -28,7 +28,8 @@ func (p *pass) handovers() handovers {
 func (p *pass) replicated() replicated {
 	maxSlots := func() int { return count(p.in.Cluster.MaxSlots(p.in.Service)) }
 	return replicated{
-		homeOf: p.homes.of, spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, homes: p.service.Homes, maxSlots: maxSlots, clock: p.clock,
+		homeOf: p.homes.of, spec: p.spec, rollout: p.rollout, hasHomes: p.homes.enabled, homes: p.service.Homes,
+		maxSlots: maxSlots, clock: p.clock,
 	}
 }
 

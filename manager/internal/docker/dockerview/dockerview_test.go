@@ -59,7 +59,8 @@ func TestTask(t *testing.T) {
 		{api.TaskState_PENDING, refused(), scheduling, "no suitable node: " + refused().Err},
 		{
 			api.TaskState_PENDING,
-			refused(&api.NodeRefusal{Code: taskreason.Constraint, Nodes: 1, Argument: "a==b"}, &api.NodeRefusal{Code: taskreason.Platform, Nodes: 2}),
+			refused(&api.NodeRefusal{Code: taskreason.Constraint, Nodes: 1, Argument: "a==b"},
+				&api.NodeRefusal{Code: taskreason.Platform, Nodes: 2}),
 			scheduling, "no suitable node (unsupported platform on 2 nodes; scheduling constraints not satisfied on 1 node)",
 		},
 		{

@@ -1,7 +1,7 @@
 // Package oneoff implements "ctl service run", which runs one command in a new container with the settings of a service.
 //
-// The container belongs to an ordinary job, to which the managers give a hold on its mounts. A Runner chooses the node (place.go, prefer.go), and
-// derives the job's spec (spec.go, template.go). It then waits for the task
+// The container belongs to an ordinary job, to which the managers give a hold on its mounts. A Runner chooses the node (place.go,
+// prefer.go), and derives the job's spec (spec.go, template.go). It then waits for the task
 // (wait.go, amend.go), prints its output (output.go, streams.go), and removes the job (run.go).
 package oneoff
 
