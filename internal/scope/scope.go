@@ -187,12 +187,3 @@ func SessionPrefix(user string) string {
 }
 
 const userDigestBytes = 8
-
-// CutSessionPrefix returns a name without the SessionPrefix of any user, and reports whether the name has one.
-func CutSessionPrefix(name string) (rest string, found bool) {
-	prefix, rest, hasDot := strings.Cut(name, ".")
-	if digest, err := hex.DecodeString(prefix); !hasDot || err != nil || len(digest) != userDigestBytes {
-		return name, false
-	}
-	return rest, true
-}

@@ -96,15 +96,3 @@ func (o *Overlay) Go(t testing.TB, command string, args ...string) {
 		t.Fatalf("go %s with edits: %v\n%s", command, err, out)
 	}
 }
-
-// BuildEdited builds managerd with some edits and returns the path of the binary.
-func BuildEdited(t testing.TB, edits ...Edit) string {
-	t.Helper()
-	o := NewOverlay(t)
-	if err := o.Edit(edits...); err != nil {
-		t.Fatal(err)
-	}
-	program := filepath.Join(t.TempDir(), "managerd")
-	o.Go(t, "build", "-o", program, "./cmd/managerd")
-	return program
-}

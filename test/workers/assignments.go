@@ -96,11 +96,7 @@ func (w *Worker) work(id string, c *container) {
 		if next > api.TaskState_PREPARING && missing {
 			break
 		}
-		if next == api.TaskState_RUNNING && w.startsEnd == api.TaskState_STARTING {
-			break
-		}
-		fails := c.fails || w.startsEnd == api.TaskState_FAILED
-		if next == api.TaskState_RUNNING && fails && c.state == api.TaskState_STARTING {
+		if next == api.TaskState_RUNNING && c.fails && c.state == api.TaskState_STARTING {
 			next = api.TaskState_FAILED
 		}
 		if next > c.state && (next <= c.desired || next == api.TaskState_FAILED) {

@@ -41,7 +41,6 @@ type Worker struct {
 	lost        int           // containers that were removed since a first message lacked their task
 	connected   bool          // the present session got its tasks
 	end         context.CancelFunc
-	startsEnd   api.TaskState // see EndStarts
 }
 
 type container struct {
@@ -81,17 +80,6 @@ func (w *Worker) Lost() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.lost
-}
-
-// EndStarts says which state containers reach when they start, including those that are starting now. With STARTING they hang, and with
-// FAILED they fail. The default is RUNNING.
-func (w *Worker) EndStarts(state api.TaskState) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.startsEnd = state
-	for id, c := range w.containers {
-		w.work(id, c)
-	}
 }
 
 // Reconnect breaks the connection to the manager. Run begins another session.
