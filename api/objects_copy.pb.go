@@ -940,6 +940,12 @@ func (m *Extension) CopyInto(c *Extension) {
 	m.Meta.CopyInto(&c.Meta)
 	m.Annotations.CopyInto(&c.Annotations)
 	c.Schema = m.Schema.Copy()
+	if m.IndexedLabels != nil {
+		c.IndexedLabels = make([]IndexedLabel, len(m.IndexedLabels))
+		for i := range m.IndexedLabels {
+			m.IndexedLabels[i].CopyInto(&c.IndexedLabels[i])
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -970,6 +976,22 @@ func (m *Extension) TakeSpec(from any) {
 		*m = *o
 		m.ID, m.Meta = id, meta
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *IndexedLabel) Copy() *IndexedLabel {
+	if m == nil {
+		return nil
+	}
+	c := new(IndexedLabel)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *IndexedLabel) CopyInto(c *IndexedLabel) {
+	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

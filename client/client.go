@@ -192,6 +192,14 @@ func (c *Client) Support() holdfast.SupportClient { return holdfast.NewSupportCl
 // Revision returns the newest revision in any reply so far, or 0.
 func (c *Client) Revision() uint64 { return c.seen.Load() }
 
+// ClusterID returns the ID of the cluster that has answered the client, or "" before the first reply.
+func (c *Client) ClusterID() string {
+	if id := c.cluster.Load(); id != nil {
+		return *id
+	}
+	return ""
+}
+
 // Incarnation returns the newest incarnation of the cluster in any reply so far, or 0. A restore begins a new one.
 func (c *Client) Incarnation() uint64 { return c.incarnation.Load() }
 

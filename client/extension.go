@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/gogo/protobuf/types"
@@ -103,4 +104,52 @@ func (c *Client) SetMaxVersions(ctx context.Context, kind string, versions uint6
 		e.MaxVersions = versions
 		return c.storeExtension(ctx, e)
 	})
+}
+
+// AddIndex lets the managers index the resources of a kind by a label, and returns the kind's extension. It creates the extension if there
+// is none. It fails with errkind.Refused if the label is to be unique, and two resources have the same value.
+//
+// A unique label stays unique. AddIndex writes nothing if the kind has the index already, so any caller may then call it.
+func (c *Client) AddIndex(ctx context.Context, kind string, label api.IndexedLabel) (*api.Extension, error) {
+	return changeExtension(func() (*api.Extension, error) {
+		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+		e := found.GetObject().GetExtension()
+		if errkind.Is(err, errkind.NotFound) {
+			e = &api.Extension{Annotations: api.Annotations{Name: kind}}
+		} else if err != nil {
+			return nil, err
+		}
+
+		switch i := indexOf(e, label.Key); {
+		case i < 0:
+			e.IndexedLabels = append(e.IndexedLabels, label)
+		case label.Unique && !e.IndexedLabels[i].Unique:
+			e.IndexedLabels[i].Unique = true
+		default:
+			return e, nil
+		}
+		return c.storeExtension(ctx, e)
+	})
+}
+
+// RemoveIndex removes the index of a label, which is then no longer unique. It fails with errkind.NotFound if there is none.
+func (c *Client) RemoveIndex(ctx context.Context, kind, key string) (*api.Extension, error) {
+	return changeExtension(func() (*api.Extension, error) {
+		found, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: kind})
+		if err != nil {
+			return nil, err
+		}
+
+		e := found.Object.GetExtension()
+		i := indexOf(e, key)
+		if i < 0 {
+			return nil, errkind.New(errkind.NotFound, "has no index for the label %.100s", key).On("kind", kind)
+		}
+		e.IndexedLabels = slices.Delete(e.IndexedLabels, i, i+1)
+		return c.storeExtension(ctx, e)
+	})
+}
+
+func indexOf(e *api.Extension, key string) int {
+	return slices.IndexFunc(e.IndexedLabels, func(l api.IndexedLabel) bool { return l.Key == key })
 }

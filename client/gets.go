@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"maps"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -18,6 +20,11 @@ const (
 	// largeGet is the size of a get that is sent alone. No name is that long.
 	largeGet = 1 << 10
 
+	// largeResult is the size of a result for which other gets should not wait. On a slow link, 64 of them take half a second.
+	largeResult = 16 << 10
+	// largeMemory is how long the gets of a kind are sent alone after such a result.
+	largeMemory = time.Second
+
 	// getPatience is how long a get waits for others, which may be slow for reasons of their own.
 	getPatience = 10 * time.Millisecond
 	// urgentGet is the time to its deadline below which a get does not wait at all.
@@ -31,6 +38,35 @@ type gets struct {
 	client *Client
 	conn   *grpc.ClientConn
 	mode   wire.Mode
+
+	largeMu sync.Mutex
+	largeAt map[readKind]time.Time // when each kind last had a large result
+}
+
+// readKind is what a get reads, apart from its name.
+type readKind struct {
+	kind         holdfast.Kind
+	resourceKind string
+}
+
+// noteSize remembers whether the result of a get was large. result may be nil.
+func (gs *gets) noteSize(request *holdfast.GetRequest, result *holdfast.ReadResult) {
+	if result.Size() < largeResult {
+		return
+	}
+
+	gs.largeMu.Lock()
+	defer gs.largeMu.Unlock()
+	maps.DeleteFunc(gs.largeAt, func(_ readKind, at time.Time) bool { return time.Since(at) > largeMemory })
+	gs.largeAt[readKind{request.Kind, request.ResourceKind}] = time.Now()
+}
+
+// mayBeLarge reports whether a get is of a kind that has just had a large result. A shared reply arrives only as a whole.
+func (gs *gets) mayBeLarge(request *holdfast.GetRequest) bool {
+	gs.largeMu.Lock()
+	defer gs.largeMu.Unlock()
+	at, wasLarge := gs.largeAt[readKind{request.Kind, request.ResourceKind}]
+	return wasLarge && time.Since(at) <= largeMemory
 }
 
 // get is a get that is sent with others.
@@ -43,7 +79,7 @@ type get struct {
 }
 
 func newGets(c *Client, conn *grpc.ClientConn, mode wire.Mode) *gets {
-	g := &gets{client: c, conn: conn, mode: mode}
+	g := &gets{client: c, conn: conn, mode: mode, largeAt: map[readKind]time.Time{}}
 	g.carrier, g.patience = g, getPatience
 	return g
 }
@@ -55,12 +91,22 @@ func (e *endpoint) read(ctx context.Context, request *holdfast.ReadRequest, repl
 	if !ok || gs == nil {
 		return alone()
 	}
+
+	wanted := request.Operations[0].GetGet()
+	defer func() {
+		for _, result := range reply.Results {
+			gs.noteSize(wanted, result)
+		}
+	}()
+	if gs.mayBeLarge(wanted) {
+		return alone()
+	}
 	if gs.first() {
 		defer gs.land(1)
 		return alone()
 	}
 
-	g, err := gs.share(ctx, get{GetRequest: *request.Operations[0].GetGet(), atLeast: fresh.Revision})
+	g, err := gs.share(ctx, get{GetRequest: *wanted, atLeast: fresh.Revision})
 	switch {
 	case err != nil && (ctx.Err() != nil || isAboutManager(err)):
 		return err

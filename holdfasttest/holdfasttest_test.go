@@ -39,3 +39,28 @@ func TestNothingOutlivesTheTest(t *testing.T) {
 		t.Errorf("the state directory remains: %v", err)
 	}
 }
+
+func TestClusterOutlastsEachLeader(t *testing.T) {
+	cluster := holdfasttest.NewCluster(t)
+	numbers, err := typed.Open[int](t.Context(), cluster.Client(), "number")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range []string{"one", "two"} {
+		leader := cluster.Leader()
+		cluster.Stop(leader)
+		if err := numbers.Create(t.Context(), typed.Item[int]{Name: name}); err != nil || cluster.Leader() == leader {
+			t.Fatalf("without the leader %d: %v", leader, err)
+		}
+
+		cluster.Start(leader)
+		returned, err := typed.Open[int](t.Context(), cluster.Client(leader), "number")
+		if err == nil {
+			_, err = returned.Get(t.Context(), name)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -90,7 +90,7 @@ func (m *Manager) serve(s *services) (err error) {
 		Blocked:  func(who ca.Identity) error { return certificates.CheckOwner(member.Store.Root(), who) },
 		Outdated: member.CheckProof, EngineRole: member.EngineRole, Removed: member.IsRemoved, WithLeader: member.Node.WithLeader,
 		HasLeader: func() bool { return member.HasLeader() && s.guard.Clear() },
-		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes,
+		Position:  member.Store.Position, CheckChanges: rights.Checker{Differ: fielddiff.New(s.files)}.Changes, Sees: rights.CallerSees,
 		Format: func() uint32 { return store.FormatOf(member.Store.Root()) },
 		Audit:  m.audit.Handled, ForViewer: rights.RedactForViewer, Handled: m.metrics.Handled, Streaming: m.metrics.Streaming,
 	}

@@ -2518,7 +2518,8 @@ func (m *Rotate) GetData() []byte {
 // name. It keeps the stored owner and finalizers, unless it has some. It refuses a resource that is being deleted. It must be the only
 // operation of its transaction.
 type Put struct {
-	// Its ID and its meta are ignored.
+	// Its finalizers are added to the stored ones. Its ID and its meta only tell whether it is a copy of another resource, which takes no
+	// status, and must name no session.
 	Resource *api.Resource `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
 	// Keep the stored status.
 	KeepStatus bool `protobuf:"varint,2,opt,name=keep_status,json=keepStatus,proto3" json:"keep_status,omitempty"`

@@ -28,8 +28,7 @@ const (
 // provided that everything which fn has read is still the same: the items, the lists, and the names that it has found absent. Otherwise fn
 // runs again, until ctx ends. So fn must have no other effects that cannot be repeated. When fn fails, nothing is written.
 //
-// If fn begins with a write, it may first see a state from before the call, but never one before the client's own writes. Neither the
-// writes nor the result of such a run count, unless all that it has read is still the same.
+// fn sees every write that was acknowledged before the call, whichever manager has taken it.
 //
 // A transaction that writes can depend on 511 names and lists, and can change 512 items with 4 MiB. Only errkind.UnknownOutcome leaves it
 // open whether the transaction was committed.
@@ -49,8 +48,8 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 		return outer.nest(ctx, fn)
 	}
 	bounds := backoff.ExponentialBackOff{InitialInterval: minConflictPause, MaxInterval: maxConflictPause, Multiplier: 2}
-	for isFirst := true; ; isFirst = false {
-		conflict, err := attempt(ctx, c, isFirst, fn)
+	for {
+		conflict, err := attempt(ctx, c, fn)
 		if !conflict {
 			return withLoss(ctx, err)
 		}
@@ -61,8 +60,8 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 }
 
 // attempt runs a transaction once. conflict is true if nothing was written and another attempt may succeed.
-func attempt(ctx context.Context, c *client.Client, isFirst bool, fn func(context.Context) error) (conflict bool, err error) {
-	tx := &transaction{c: c, requestID: client.RequestID(ctx), isFirst: isFirst, items: map[key]entry{}, listed: map[key]*api.Resource{}}
+func attempt(ctx context.Context, c *client.Client, fn func(context.Context) error) (conflict bool, err error) {
+	tx := &transaction{c: c, requestID: client.RequestID(ctx), items: map[key]entry{}, listed: map[key]*api.Resource{}}
 	err = fn(context.WithValue(ctx, transactionKey{}, tx))
 	preconditions, operations, compacted := tx.end()
 	if err == nil {
@@ -72,23 +71,19 @@ func attempt(ctx context.Context, c *client.Client, isFirst bool, fn func(contex
 		return true, err
 	}
 
-	if err != nil || len(operations) == 0 {
-		conflict, err = tx.confirm(ctx, err)
-		if !conflict && err == nil {
-			tx.noteClaims(nil)
-		}
-		return conflict, err
+	if err != nil {
+		return false, err
 	}
 
-	results, err := commit(tx.withOptions(ctx), c, preconditions, operations...)
-	switch {
-	case err == nil:
-		tx.noteClaims(results)
-		return false, nil
-	case errkind.Is(err, errkind.OutOfSequence):
-		return true, err
+	var results []*holdfast.Object
+	if len(operations) > 0 {
+		results, err = commit(tx.withOptions(ctx), c, preconditions, operations...)
 	}
-	return tx.confirm(ctx, tx.explain(err)) // a manager checks limits and rights before the preconditions
+	if err != nil {
+		return errkind.Is(err, errkind.OutOfSequence), tx.explain(err)
+	}
+	tx.noteClaims(results)
+	return false, nil
 }
 
 // commit writes resources, behind the fences in ctx. It returns their IDs and meta.

@@ -25,8 +25,8 @@ type Controller struct {
 // turns, so a new item does not wait for all the old ones.
 //
 // An error, a panic, or a value that does not fit T fails only its item. The failure is logged with slog's default logger, and the item is
-// retried with exponential backoff from 50 ms to a minute. Only a new generation or a new item with the name cuts a backoff short. What
-// sources report meanwhile waits for the retry. A panic in a goroutine that the handler starts still ends the process.
+// retried with exponential backoff from 50 ms to a minute. A change of the item, or one that a source reports, cuts a backoff short.
+// A panic in a goroutine that the handler starts still ends the process.
 //
 // Before each call, the controller waits until this cache and the caches of the sources show all writes of their clients. So a call never
 // misses what an earlier call has written there. Within a call, or for other caches, use Cache.Sync after a write. The writes of other
@@ -36,6 +36,9 @@ func (c *Cache[T]) Controller(h Handler[T]) *Controller { return c.controller(h,
 func (c *Cache[T]) controller(h Handler[T], finalizers finalizerStore[T]) *Controller {
 	rules := policy{workers: max(h.Workers, 1), timeout: cmp.Or(h.Timeout, defaultTimeout)}
 	sources := append([]Source{c.ownSource(true)}, h.Sources...)
+	if h.Resync > 0 {
+		sources = append(sources, c.resync(h.Resync))
+	}
 	v := visitor[T]{Handler: h, cache: c, finalizers: finalizers}
 	return &Controller{loop: newLoop(c.table.kind, rules, sources, v.visit), invalid: h.validate()}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -230,7 +231,7 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-func TestOnlyAGenerationCutsABackoff(t *testing.T) {
+func TestChangesCutABackoff(t *testing.T) {
 	onBench(t, func(t *testing.T, b *bench) {
 		b.write("a", withValue("fail"))
 		b.write("b")
@@ -240,10 +241,28 @@ func TestOnlyAGenerationCutsABackoff(t *testing.T) {
 
 		outside <- "a"
 		b.writeStatus("b")
-		same(t, b.after(200*time.Millisecond), "a@350ms")
+		same(t, b.after(200*time.Millisecond), "a@200ms")
 
 		b.write("a", withValue("sound"))
 		same(t, b.after(time.Hour), "a@400ms")
+	})
+}
+
+func TestPermanentFailureWaitsForAChangeOrAResync(t *testing.T) {
+	onBench(t, func(t *testing.T, b *bench) {
+		b.write("a", withValue("fail"))
+		b.write("b")
+		forGood := func(ctx context.Context, i Item[string]) error { return Permanent(b.act(ctx, i)) }
+		controller := b.run(b.cache(t.Context(), 0), Handler[string]{Resync: time.Hour, Reconcile: forGood})
+		same(t, b.after(time.Minute), "a@0s b@0s")
+		same(t, controller.Stats(), Stats{Failing: 1, Calls: 2, Failures: 1})
+
+		calls := strings.Fields(b.after(time.Hour))
+		same(t, fmt.Sprint(slices.Sorted(slices.Values(calls))), "[a@1h0m0s b@1h0m0s]")
+
+		b.write("a", withValue("sound"))
+		same(t, b.after(time.Minute), "a@1h1m0s")
+		same(t, controller.Stats().Failing, 0)
 	})
 }
 

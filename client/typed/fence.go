@@ -25,17 +25,22 @@ type fence struct {
 	version uint64
 	// leadership is the session that a refusal ends. It is nil for a plain session, whose context ends at its next renewal.
 	leadership *Session
+	// isSubject is set if the item is that of a call of a Handler instead. It outlasts a restore, and its end is no loss.
+	isSubject bool
 }
 
 func (f fence) Error() string {
-	if f.version != 0 {
+	switch {
+	case f.isSubject:
+		return "was removed while it was being reconciled"
+	case f.version != 0:
 		return "this process is no longer the leader"
 	}
 	return "the session has ended"
 }
 
 // Is makes a fence match ErrLost.
-func (fence) Is(target error) bool { return target == ErrLost }
+func (f fence) Is(target error) bool { return target == ErrLost && !f.isSubject }
 
 type lostError string
 
@@ -44,7 +49,12 @@ func (e lostError) Error() string { return string(e) }
 // ErrLost matches, with errors.Is, the error of a write that a fence has stopped, and the cause of the context of a lost session.
 const ErrLost lostError = "the session or leadership is lost"
 
-func (f fence) refusal() error { return &errkind.Error{Kind: errkind.Refused, Msg: f.Error(), Err: f} }
+func (f fence) refusal() error {
+	if f.isSubject {
+		return errkind.New(errkind.NotFound, "%v", f).On(f.item.kind, f.item.name)
+	}
+	return &errkind.Error{Kind: errkind.Refused, Msg: f.Error(), Err: f}
+}
 
 // breach returns the refusal of a fence that no longer holds. It ends the context of a leadership at once: the next renewal may be seconds
 // away, and until then the former leader would continue to act on other systems.
@@ -90,7 +100,7 @@ func (all fences) with(more fences) fences {
 
 func (all fences) preconditions() (preconditions []*holdfast.Precondition) {
 	for _, f := range all {
-		p := &holdfast.Precondition{Kind: resources, ID: f.id, Test: &holdfast.Precondition_Exists{Exists: true}, SameIncarnation: true}
+		p := &holdfast.Precondition{Kind: resources, ID: f.id, Test: &holdfast.Precondition_Exists{Exists: true}, SameIncarnation: !f.isSubject}
 		if f.version != 0 {
 			p.Test = &holdfast.Precondition_Version{Version: f.version}
 		}

@@ -12,11 +12,7 @@ import (
 //
 // After the last finalizer of an item that is being deleted, the cluster soon removes the item. Only the managers release "children".
 func (t *Table[T]) Release(ctx context.Context, item Item[T], finalizer string) error {
-	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
-		if stored.ID != item.ID {
-			return nil, t.notFound(item.Name)
-		}
-
+	return t.modifyItem(ctx, item, func(stored *api.Resource) (*api.Resource, error) {
 		next := *stored
 		next.Finalizers = slices.DeleteFunc(slices.Clone(stored.Finalizers), func(name string) bool { return name == finalizer })
 		return &next, nil

@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/errkind"
 )
 
 // Watch is Follow from the position After(after), without the change Synced. If after is 0, it first yields the items that exist.
@@ -30,8 +31,8 @@ func (t *Table[T]) Watch(ctx context.Context, selector string, after uint64) ite
 // the action Synced and without an item marks their end, even if there are none.
 //
 // Follow keeps trying while no manager can be reached, and is no part of a transaction. It ends with an error when ctx ends, or with
-// errkind.OutOfRange if its position was compacted, even if the table has not changed since: see FollowOptions. An item whose JSON does
-// not fit T comes with an error and its position, and Follow continues.
+// errkind.OutOfRange if its position was compacted, even if the table has not changed since: see FollowOptions. A position from another
+// cluster gets that error too. An item whose JSON does not fit T comes with an error and its position, and Follow continues.
 func (t *Table[T]) Follow(ctx context.Context, selector string, from Position) iter.Seq2[Change[T], error] {
 	return t.FollowWith(ctx, selector, from, FollowOptions{})
 }
@@ -62,6 +63,9 @@ type follower[T any] struct {
 
 func (f follower[T]) run(ctx context.Context, from Position) error {
 	at, err := from.place()
+	if err == nil {
+		err = f.checkCluster(ctx, at)
+	}
 	if err != nil {
 		return err
 	}
@@ -92,7 +96,7 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 			goesOn = f.yieldInitial(b.revision, sortedResources(b.events))
 		case len(b.events) == 0:
 			if opts.Progress && b.revision > reached {
-				f.opts.OnProgress(After(b.revision))
+				f.opts.OnProgress(f.position(place{revision: b.revision}))
 			}
 			goesOn = true
 		case b.revision == at.revision:
@@ -106,6 +110,36 @@ func (f follower[T]) run(ctx context.Context, from Position) error {
 		reached = max(reached, b.revision)
 	}
 	return nil
+}
+
+// checkCluster refuses a place in the changes of another cluster. Its revision means nothing here, and would skip items.
+func (f follower[T]) checkCluster(ctx context.Context, at place) error {
+	c := f.table.c
+	if at.cluster == "" {
+		return nil
+	}
+
+	// A trial restore has the ID of its original, but later revisions.
+	if at.cluster == c.ClusterID() && at.revision > c.Revision() {
+		err := keepTrying(ctx, func() error {
+			_, err := c.Objects().List(latest(ctx), &holdfast.ListRequest{Kind: holdfast.Kind_KIND_CLUSTER})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	if at.cluster != c.ClusterID() || at.revision > c.Revision() {
+		return &errkind.Error{Kind: errkind.OutOfRange, Field: "position", Msg: "is from another cluster", Hint: "start from the empty position"}
+	}
+	return nil
+}
+
+// position returns a place in this cluster as a position.
+func (f follower[T]) position(at place) Position {
+	at.cluster = f.table.c.ClusterID()
+	return at.position()
 }
 
 // restOfInitial returns the initial items that come after a place.
@@ -135,12 +169,12 @@ func (f follower[T]) yieldInitial(revision uint64, items []*api.Resource) bool {
 	for i, r := range items {
 		item, err := f.table.decode(r)
 		at := place{revision: revision, item: keyFor(r).name}
-		c := Change[T]{Item: item, Action: Created, Revision: revision, Position: at.position(), Initial: true, More: i < len(items)-1}
+		c := Change[T]{Item: item, Action: Created, Revision: revision, Position: f.position(at), Initial: true, More: i < len(items)-1}
 		if !f.yield(c, err) {
 			return false
 		}
 	}
-	return f.yield(Change[T]{Action: Synced, Revision: revision, Position: After(revision)}, nil)
+	return f.yield(Change[T]{Action: Synced, Revision: revision, Position: f.position(place{revision: revision})}, nil)
 }
 
 // yieldChanges yields the changes of one revision, without those that have been seen. Every manager sends them in the same order.
@@ -153,7 +187,7 @@ func (f follower[T]) yieldChanges(events []client.Event, seen int) bool {
 		}
 		item, err := f.table.decode(resourceOf(e))
 		c := Change[T]{
-			Item: item, Action: actionOf(e.Action), Revision: e.Revision, Position: at.position(), More: e.More,
+			Item: item, Action: actionOf(e.Action), Revision: e.Revision, Position: f.position(at), More: e.More,
 			At: timeOf(e.At), Actor: e.Actor, Message: e.Message,
 		}
 		if !f.yield(c, err) {

@@ -25,7 +25,10 @@ const (
 // Both functions must be idempotent. They run again after a failure, a change of the leader or a restore, even if they had succeeded.
 type Handler[T any] struct {
 	// Reconcile makes the actual state match an item. It gets no items that are being deleted or are gone: use Cleanup for those.
-	// To be called again without a change, for example to poll another system, return Again. There is no periodic pass.
+	// To be called again without a change, for example to poll another system, return Again. To end the retries, return Permanent.
+	//
+	// Once the item is gone, the context's writes to its name, and to items with that owner, fail with errkind.NotFound. So they never reach
+	// a later item with the same name. That holds for the tables of the cache's client, and also in Cleanup.
 	Reconcile func(ctx context.Context, item Item[T]) error
 
 	// Finalizer is the name under which the controller holds up the removal of items, until Cleanup has succeeded. The controller stores
@@ -44,6 +47,8 @@ type Handler[T any] struct {
 
 	// Sources are further reasons to reconcile items, such as the changes of their children.
 	Sources []Source
+	// Resync repeats the pass over all items at an interval, to notice what has changed in other systems. 0 means never.
+	Resync time.Duration
 	// Workers is how many calls may run at once, for different items. 0 means one.
 	Workers int
 	// Timeout ends the context of a call. 0 means a minute, and a negative value means no timeout. A call that continues after its timeout
@@ -61,6 +66,8 @@ func (h Handler[T]) validate() error {
 		return errkind.Field("cleanup", "is nil, but the finalizer %s needs one", h.Finalizer)
 	case h.Finalizer == kinds.ChildrenFinalizer:
 		return errkind.Field("finalizer", "is %s, which only the managers may use", h.Finalizer)
+	case h.Resync < 0:
+		return errkind.Field("resync", "is %v, must not be negative", h.Resync)
 	case h.Workers < 0:
 		return errkind.Field("workers", "is %d, must not be negative", h.Workers)
 	}
@@ -96,6 +103,7 @@ func (v visitor[T]) visit(ctx context.Context, name string) error {
 	}
 
 	item, err := v.cache.decode(one)
+	ctx = withSubject(ctx, v.cache.table.c, r)
 	switch {
 	case err != nil:
 		return err
@@ -134,10 +142,7 @@ func (v visitor[T]) cleanUp(ctx context.Context, item Item[T]) error {
 
 // protect adds a finalizer to an item. It does nothing if the item has it, or no longer accepts it.
 func (t *Table[T]) protect(ctx context.Context, item Item[T], finalizer string) error {
-	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
-		if stored.ID != item.ID {
-			return nil, t.notFound(item.Name)
-		}
+	return t.modifyItem(ctx, item, func(stored *api.Resource) (*api.Resource, error) {
 		if !acceptsFinalizers(stored) || slices.Contains(stored.Finalizers, finalizer) {
 			return stored, nil
 		}

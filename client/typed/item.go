@@ -32,11 +32,11 @@ type Item[T any] struct {
 	// Owner is the KIND/NAME of the item that owns this one, or empty. The owner must exist, and its deletion deletes this item first.
 	// Put keeps the stored owner if this is empty, and Update can clear it.
 	Owner string
-	// Finalizers names the cleanups that must be done before the item is removed. Put keeps the stored ones if this is empty, and
-	// Update can clear them.
+	// Finalizers names the cleanups that must be done before the item is removed. Put adds them to the stored ones, and Update
+	// can remove some.
 	Finalizers []string
 
-	// The cluster sets the following fields, and writes ignore them. They are empty for an item that the current transaction has created.
+	// The cluster sets the following fields, and no write changes them. They are empty for an item that the current transaction has created.
 	ID         string
 	Revision   uint64 // of the last change
 	Generation uint64 // rises with each change of anything but the status
@@ -48,7 +48,8 @@ type Item[T any] struct {
 // codec converts between items and resources.
 type codec[T any] struct {
 	kind   string
-	status []int // index of the struct field with the status, or nil
+	status []int      // index of the struct field with the status, or nil
+	own    *ownSchema // nil unless the program's schema requires properties
 }
 
 func newCodec[T any](kind string) (codec[T], error) {
@@ -89,6 +90,9 @@ func (c codec[T]) decode(r *api.Resource) (Item[T], error) {
 	item = withMeta(item, r)
 	var value T
 	err := unmarshal("value", r.Payload, &value)
+	if err == nil {
+		err = c.own.check(r)
+	}
 	if err == nil && c.status != nil {
 		err = unmarshal("status", r.Status, c.statusOf(&value).Addr().Interface())
 	}
@@ -133,6 +137,23 @@ func (c codec[T]) encode(item Item[T]) (r *api.Resource, err error) {
 	return r, errkind.Naming(err, c.kind, item.Name)
 }
 
+// encodeNew is encode for an item that does not replace the one that it was read from. It also returns the item as it is stored.
+func (c codec[T]) encodeNew(item Item[T]) (_ Item[T], r *api.Resource, err error) {
+	r, err = c.encode(item)
+	if wasRead := item.ID != ""; err != nil || !wasRead {
+		return item, r, err
+	}
+
+	if r, err = kinds.AsCopy(r); err != nil {
+		return item, nil, errkind.Field("session", "is set in a copy of another item, which would vanish with that session").
+			On(c.kind, item.Name).WithHint("clear Session; to join the session on purpose, clear ID")
+	}
+	if c.status != nil {
+		c.statusOf(&item.Value).SetZero()
+	}
+	return item, r, nil
+}
+
 func marshal(path string, value any) (*types.Any, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -155,10 +176,6 @@ func (c codec[T]) change(stored *api.Resource, fn func(*Item[T]) error) (*api.Re
 	if err != nil {
 		return nil, err
 	}
-	statusBefore, err := c.encodeStatus(&item.Value)
-	if err != nil {
-		return nil, err
-	}
 	if item.Labels == nil {
 		item.Labels = map[string]string{} // so that fn can add one
 	}
@@ -171,24 +188,36 @@ func (c codec[T]) change(stored *api.Resource, fn func(*Item[T]) error) (*api.Re
 	}
 	if item.Name != stored.Annotations.Name {
 		return nil, errkind.Field("name", "cannot be changed to %s", item.Name).On(c.kind, stored.Annotations.Name).
-			WithHint("delete the item and create another one, in one transaction")
+			WithHint("keep the name, and put the new one into a label or the value; deleting the item would also delete its children, " +
+				"and run its cleanups")
 	}
 	next := *stored
 	next.Annotations.Labels, next.TTL, next.SessionID = after.Annotations.Labels, after.TTL, after.SessionID
 	next.Owner, next.Finalizers = after.Owner, after.Finalizers
-	next.Payload = merge(reflect.TypeFor[T](), stored.Payload, before.Payload, after.Payload)
-	if after.Status.Equal(before.Status) {
-		return &next, nil
+	next.Payload, err = merge("value", reflect.TypeFor[T](), stored.Payload, before.Payload, after.Payload)
+	if err == nil && !after.Status.Equal(before.Status) {
+		next.Status, err = c.mergeStatus(stored.Status, &item.Value)
 	}
-	statusAfter, err := c.encodeStatus(&item.Value)
+	return &next, errkind.Naming(err, c.kind, item.Name)
+}
+
+// mergeStatus returns a stored status, which may be nil, after it was changed to that of a value.
+func (c codec[T]) mergeStatus(stored *types.Any, value *T) (*types.Any, error) {
+	after, err := c.encodeStatus(value)
 	if err != nil {
 		return nil, err
 	}
-	next.Status = merge(c.statusOf(&item.Value).Type(), stored.Status, statusBefore, statusAfter)
-	if isCleared := after.Status == nil && jsonvalue.Same(next.Status, statusAfter); isCleared {
-		next.Status = nil
+
+	t, merged := c.statusOf(value).Type(), after
+	if before := reencode(t, stored); before != nil && stored != nil {
+		if merged, err = merge("status", t, stored, before, after); err != nil {
+			return nil, err
+		}
 	}
-	return &next, nil
+	if isCleared := c.statusOf(value).IsZero() && jsonvalue.Same(merged, after); isCleared {
+		return nil, nil
+	}
+	return merged, nil
 }
 
 // encodeStatus returns the status of a value even if it is zero, or nil if T has no status.
@@ -199,8 +228,10 @@ func (c codec[T]) encodeStatus(value *T) (status *types.Any, err error) {
 	return status, err
 }
 
-// keepsStatus reports whether replacing an item keeps the stored status. If T has no status, that belongs to others.
-func (c codec[T]) keepsStatus() bool { return c.status == nil }
+// fitsStatus reports whether a stored status can be decoded. If T has no status, that belongs to others.
+func (c codec[T]) fitsStatus(status *types.Any) bool {
+	return c.status == nil || unmarshal("status", status, c.statusOf(new(T)).Addr().Interface()) == nil
+}
 
 func timeOf(t *types.Timestamp) time.Time {
 	if t == nil {

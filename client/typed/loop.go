@@ -168,7 +168,9 @@ func (l *loop) finish(ctx context.Context, name string, result error) {
 	l.mu.Unlock()
 	l.signal()
 
-	if failed {
+	if failed && isPermanent(result) {
+		slog.WarnContext(ctx, "reconciling failed and will not be retried", "kind", l.kind, "name", name, "err", result)
+	} else if failed {
 		slog.WarnContext(ctx, "reconciling failed and will be retried", "kind", l.kind, "name", name, "in", delay, "err", result)
 	}
 }

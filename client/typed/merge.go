@@ -1,6 +1,8 @@
 package typed
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -8,28 +10,37 @@ import (
 
 	"github.com/gogo/protobuf/types"
 
+	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 )
 
 // merge applies the difference between two encodings of a Go value, before and after, to the stored JSON from which it was decoded.
-// t is the type of the value.
-func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
+// t is the type of the value, and field its name for an error.
+func merge(field string, t reflect.Type, stored, before, after *types.Any) (*types.Any, error) {
 	if after.Equal(before) {
-		return stored
+		return stored, nil
 	}
 	if stored == nil || stored.Equal(before) { // it has nothing that the Go value lacks
-		return after
+		return after, nil
 	}
 	var trees [3]any
 	for i, a := range []*types.Any{stored, before, after} {
 		tree, err := jsonvalue.DecodeExact(a.Value)
 		if err != nil { // it is nested too deeply, which the cluster reports
-			return after
+			return after, nil
 		}
 		trees[i] = tree
 	}
-	var m merger
+	m := merger{moves: moves{left: map[string]string{}, arrived: map[string]bool{}}}
 	tree, wanted := m.mergeTrees(trees[0], trees[1], trees[2]), reencode(t, after)
+	if key := cmp.Or(m.atStake, m.moves.atStake()); key != "" {
+		return nil, &errkind.Error{
+			Kind: errkind.Refused, Field: field,
+			Msg:  fmt.Sprintf("the change leaves open which object has the field %.100q, which this program lacks", key),
+			Hint: "upgrade this program; or remove and add the objects in separate calls of Update, which drops their fields",
+		}
+	}
+
 	encode := func() *types.Any { return jsonvalue.Wrap(jsonvalue.EncodeExact(tree)) }
 	decodesAsWanted := func() bool { return jsonvalue.Same(reencode(t, encode()), wanted) }
 	// A type with its own UnmarshalJSON may read a stored key that it never writes. That key would hide the change.
@@ -37,15 +48,19 @@ func merge(t reflect.Type, stored, before, after *types.Any) *types.Any {
 		written, _ := jsonvalue.DecodeExact(after.Value) // once more, since the merge has changed the first tree
 		m.setAside(tree, written)
 		if !decodesAsWanted() {
-			return after
+			return after, nil
 		}
 	}
 	m.putBack(decodesAsWanted)
-	return encode()
+	return encode(), nil
 }
 
 // merger merges trees of JSON.
-type merger struct{ leftovers []leftover }
+type merger struct {
+	leftovers []leftover
+	moves     moves
+	atStake   string // the key of an unknown field that the merge could not place, or ""
+}
 
 // leftover is a stored part that the new encoding omits, such as the unknown fields of an object.
 type leftover struct {
@@ -56,6 +71,13 @@ type leftover struct {
 
 // setAside turns the fields of a tree that the type does not write into leftovers.
 func (m *merger) setAside(tree, written any) {
+	elements, _ := tree.([]any)
+	if writtenElements, _ := written.([]any); len(elements) == len(writtenElements) {
+		for i := range elements {
+			m.setAside(elements[i], writtenElements[i])
+		}
+	}
+
 	fields, _ := tree.(map[string]any)
 	known, _ := written.(map[string]any)
 	rest := maps.Clone(fields)
@@ -102,19 +124,6 @@ func unknownFields(stored, before any) map[string]any {
 	return rest
 }
 
-// mergeArrays keeps the stored elements that are unchanged and in their places. If an array has shrunk, equal elements may have moved up.
-func mergeArrays(stored, before, after []any) []any {
-	if len(stored) != len(before) || len(after) < len(before) {
-		return after
-	}
-	for i := range before {
-		if reflect.DeepEqual(before[i], after[i]) {
-			after[i] = stored[i]
-		}
-	}
-	return after
-}
-
 // reencode returns JSON as a type encodes it after decoding it, or nil if either fails.
 func reencode(t reflect.Type, a *types.Any) *types.Any {
 	value := reflect.New(t).Interface()
@@ -130,11 +139,14 @@ func (m *merger) mergeTrees(stored, before, after any) any {
 	if elements, isArray := after.([]any); isArray {
 		storedElements, _ := stored.([]any)
 		earlier, _ := before.([]any)
-		return mergeArrays(storedElements, earlier, elements)
+		return m.mergeArrays(storedElements, earlier, elements)
 	}
 	into, isStoredObject := stored.(map[string]any)
 	now, isNowObject := after.(map[string]any)
-	if !isStoredObject || !isNowObject {
+	isReplaced := !isStoredObject || !isNowObject
+	m.moves.leave(stored, before, isReplaced)
+	m.moves.arrive(after, isReplaced)
+	if isReplaced {
 		return after
 	}
 	was, _ := before.(map[string]any) // an empty object may have been omitted
@@ -143,6 +155,7 @@ func (m *merger) mergeTrees(stored, before, after any) any {
 			continue
 		}
 		at := storedKey(key, into, was, now)
+		m.moves.leave(into[at], was[key], true)
 		if fields := unknownFields(into[at], was[key]); len(fields) > 0 {
 			m.leftovers = append(m.leftovers, leftover{into, at, fields})
 		}

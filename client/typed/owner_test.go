@@ -137,7 +137,7 @@ func TestTransactionsThatBreakRulesOfOwners(t *testing.T) {
 		got, err := f.transact("+c -a +a")
 		wantError(t, err, errkind.Exists, "a")
 		failed, _ := errors.AsType[*errkind.Error](err)
-		want(t, strings.Contains(failed.Hint, "wait until it is gone"), true)
+		want(t, strings.Contains(failed.Hint, "replace it with Put"), true)
 		want(t, got, "a b<a")
 
 		got, err = f.transact("+c<d +d<c")

@@ -9,6 +9,7 @@ import (
 
 // Position is a place in the changes of a table, from which Follow resumes without a gap and without a repetition. It is an opaque string
 // that can be stored, and is valid for any client of the cluster with the same table and selector, whose certificate sees the same items.
+// The positions that Follow yields name their cluster.
 // The empty Position is the beginning: the items that exist come first.
 type Position string
 
@@ -25,6 +26,7 @@ type place struct {
 	revision uint64
 	changes  int    // how many changes of the revision have been seen
 	item     string // name of the last initial item that has been seen, in lower case
+	cluster  string // its ID, or "" if the position is from After
 }
 
 func (p place) position() Position {
@@ -35,6 +37,9 @@ func (p place) position() Position {
 	case p.changes != 0:
 		text += "+" + strconv.Itoa(p.changes)
 	}
+	if p.cluster != "" {
+		text += "@" + p.cluster
+	}
 	return Position(text)
 }
 
@@ -42,10 +47,11 @@ func (p Position) place() (at place, err error) {
 	if p == "" {
 		return at, nil
 	}
-	rest, item, _ := strings.Cut(string(p), ":")
+	rest, cluster, _ := strings.Cut(string(p), "@")
+	rest, item, _ := strings.Cut(rest, ":")
 	revision, changes, _ := strings.Cut(rest, "+")
 	// A part that is no number becomes 0, and then the place does not encode to the same text.
-	at.item = item
+	at.item, at.cluster = item, cluster
 	at.revision, _ = strconv.ParseUint(revision, 10, 64)
 	at.changes, _ = strconv.Atoi(changes)
 	if at.revision == 0 || at.changes < 0 || at.position() != p {

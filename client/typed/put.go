@@ -12,11 +12,11 @@ import (
 )
 
 // Put creates an item, or replaces the labels, time to live, session and value of the item with its name. Unlike Update, it drops stored
-// fields that T lacks, so it can repair an item whose JSON does not fit T. It keeps the stored status only if T has no status.
-// A Controller ignores a change of only the status, so use Update for an item whose status a controller writes.
+// fields that T lacks, so it can repair an item whose JSON does not fit T. A zero status keeps the stored one, unless that does not fit
+// T. SetStatus can clear it.
 //
-// Put keeps the stored owner and finalizers, unless the item has some. It fails with errkind.Refused if the stored item is being deleted,
-// unless that needs the repair.
+// Put keeps the stored owner unless the item has one, and adds to the stored finalizers. It fails with errkind.Refused if the stored item
+// is being deleted, unless that needs the repair. An item that was read, and now replaces none or another one, is a copy as for Create.
 //
 // Outside of a transaction, Put usually takes a single call, and does not conflict with concurrent writes.
 func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
@@ -24,12 +24,20 @@ func (t *Table[T]) Put(ctx context.Context, item Item[T]) error {
 	if err != nil {
 		return err
 	}
-	if t.mayPutBlindly(ctx, r) {
-		if err := t.putBlindly(ctx, r); !isRefusal(err) {
+	if item.ID == "" && t.mayPutBlindly(ctx, r) {
+		if err := t.putBlindly(guarded(ctx, t.c, r), r); !isRefusal(err) {
 			return err
 		}
 	}
-	return t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (*api.Resource, error) { return t.replace(stored, r) })
+	return t.write(ctx, item.Name, t.claims, func(stored *api.Resource) (_ *api.Resource, err error) {
+		with := r
+		if item.ID != "" && item.ID != stored.GetID() {
+			if _, with, err = t.encodeNew(item); err != nil {
+				return nil, err
+			}
+		}
+		return t.replace(stored, with)
+	})
 }
 
 // replace returns what Put makes of a stored resource, which may be nil.
@@ -45,7 +53,7 @@ func (t *Table[T]) replace(stored, with *api.Resource) (*api.Resource, error) {
 				WithHint("wait until it is gone, or change it with Update")
 		}
 	}
-	return kinds.ReplaceResource(stored, with, t.keepsStatus()), nil
+	return kinds.ReplaceResource(stored, with, with.Status == nil && t.fitsStatus(stored.Status)), nil
 }
 
 // mayPutBlindly reports whether Put needs to know nothing about the stored resource.
@@ -62,15 +70,33 @@ func (t *Table[T]) mayPutBlindly(ctx context.Context, r *api.Resource) bool {
 
 // putBlindly lets the leader create or replace a resource.
 func (t *Table[T]) putBlindly(ctx context.Context, r *api.Resource) error {
-	put := &holdfast.Put{Resource: r, KeepStatus: t.keepsStatus(), FirstAttemptOnly: true}
+	put := &holdfast.Put{Resource: r, KeepStatus: r.Status == nil, FirstAttemptOnly: true}
+	mayKeepMisfit := put.KeepStatus && t.status != nil
 	reply, err := t.c.Objects().Txn(ctx, &holdfast.TxnRequest{
-		Preconditions: Fences(ctx), Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Put{Put: put}}}, KeysOnly: true,
+		Preconditions: Fences(ctx), Operations: []*holdfast.Operation{{Op: &holdfast.Operation_Put{Put: put}}}, KeysOnly: !mayKeepMisfit,
 	})
 	if err != nil {
-		return withLoss(ctx, withoutRequestPath(err))
+		return withLoss(ctx, withoutRequestPath(fencesIn(ctx).explain(err)))
 	}
-	t.claims.note(keyFor(r).name, reply.Objects[0].GetResource().ID, r.TTL != nil)
+
+	result := reply.Objects[0].GetResource()
+	t.claims.note(keyFor(r).name, result.ID, r.TTL != nil)
+	if !t.fitsStatus(result.Status) {
+		return t.clearMisfitStatus(ctx, result)
+	}
 	return nil
+}
+
+// clearMisfitStatus finishes a blind put that has kept a status which does not fit T. It leaves the value alone, which may be a later one.
+func (t *Table[T]) clearMisfitStatus(ctx context.Context, r *api.Resource) error {
+	return t.write(ctx, r.Annotations.Name, nil, func(stored *api.Resource) (*api.Resource, error) {
+		if stored.GetID() != r.ID || t.fitsStatus(stored.Status) {
+			return stored, nil
+		}
+		next := *stored
+		next.Status = nil
+		return &next, nil
+	})
 }
 
 // isRefusal reports whether a blind put has written nothing, for a reason that may not apply after a read. For example, a Put that changes

@@ -2,6 +2,7 @@ package typed
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/errkind"
@@ -35,6 +36,32 @@ func onlyAgain(result error) (delay time.Duration, ok bool) {
 		}
 	}
 	return delay, ok
+}
+
+// Permanent returns a result for the functions of a Handler, or that of Reconcile. It says that the call has failed, and that a retry would
+// not help. The item gets its next call when it changes, when a source names it, or at a resync. Permanent(nil) is nil.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanentError{err}
+}
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// isPermanent reports whether a result consists of nothing but Permanent, however it is wrapped or joined.
+func isPermanent(result error) bool {
+	switch result := result.(type) { //nolint:errorlint // errors.As would overlook another failure beside it
+	case permanentError:
+		return true
+	case interface{ Unwrap() error }:
+		return isPermanent(result.Unwrap())
+	case interface{ Unwrap() []error }:
+		return !slices.ContainsFunc(result.Unwrap(), func(one error) bool { return !isPermanent(one) })
+	}
+	return false
 }
 
 // ReconcileOptions configure ReconcileWith.

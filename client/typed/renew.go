@@ -2,9 +2,12 @@ package typed
 
 import (
 	"context"
+	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/rpc/wire"
+	"holdfast/internal/scope"
 )
 
 // Renew starts the time to live of an item again. That creates no revision, and is no part of a transaction. It fails with errkind.NotFound
@@ -16,20 +19,34 @@ import (
 func (t *Table[T]) Renew(ctx context.Context, name string) error {
 	ctx = latest(ctx)
 	k, fences := keyOf(t.kind, name), fencesIn(ctx)
-	id := t.claims.idOf(k.name)
-	if id == "" {
+	request := &holdfast.RenewRequest{ID: t.claims.idOf(k.name), Preconditions: fences.preconditions()}
+	if request.ID == "" || t.mayHoldFences() {
 		r, _, err := lookUp(ctx, t.c, k)
 		if err != nil {
 			return err
 		}
-		if r == nil {
+		if r == nil || (request.ID != "" && request.ID != r.ID) {
 			return t.notFound(name)
 		}
-		id = r.ID
+		request.ID = r.ID
+		if t.mayHoldFences() {
+			request.Preconditions = append(request.Preconditions, hasVersion(r))
+		}
 	}
-	_, err := t.c.Expiry().Renew(ctx, &holdfast.RenewRequest{ID: id, Preconditions: fences.preconditions()})
+
+	_, err := t.c.Expiry().Renew(ctx, request)
 	if errkind.Is(err, errkind.NotFound) {
 		return t.notFound(name)
 	}
-	return fences.explain(err)
+	if err = fences.explain(err); errkind.Is(err, errkind.OutOfSequence) { // the item has changed since it was read
+		return t.Renew(ctx, name)
+	}
+	return err
+}
+
+// mayHoldFences reports whether the table may have sessions or leaderships that a restore has ended. Then an ID does not suffice to renew
+// one of its items.
+func (t *Table[T]) mayHoldFences() bool {
+	wasRestored := wire.IsInherited(0, t.c.Incarnation())
+	return wasRestored && (strings.EqualFold(t.kind, scope.LeaderKind) || strings.EqualFold(t.kind, scope.SessionKind))
 }

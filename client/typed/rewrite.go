@@ -43,7 +43,8 @@ func (t *Table[T]) Rewrite(ctx context.Context) (changed int, err error) {
 	}
 	failure := errkind.New(errkind.Invalid, "%d of the items could not be rewritten; the first error is: %v", r.failed, r.firstFailure)
 	failure.Err = r.firstFailure
-	return r.changed, failure.WithHint("repair these items with Put, and call Rewrite again")
+	return r.changed, failure.
+		WithHint("give the item that Get returns with its error a new Value, pass it to Put, and call Rewrite again")
 }
 
 // rewriting is the progress of one call of Rewrite.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -29,19 +30,22 @@ const (
 // The Go types of the recipe. Disk is that of version 3, as the guide shows it.
 type (
 	disk1 struct {
-		Size int `json:"gigabytes"`
+		Size int    `json:"gigabytes"`
+		Pool string `json:"pool,omitempty"`
 	}
 	disk2 disk1
 	Disk  struct {
-		Size int `json:"size"`
+		Size int    `json:"size"`
+		Pool string `json:"pool,omitempty"`
 	}
 	disk4 Disk
 )
 
 func (d *Disk) UnmarshalJSON(data []byte) error {
+	type plain Disk // it has the same fields, but not this method
 	var either struct{ Gigabytes, Size *int }
-	err := json.Unmarshal(data, &either)
-	d.Size = *cmp.Or(either.Gigabytes, either.Size, new(0))
+	err := errors.Join(json.Unmarshal(data, (*plain)(d)), json.Unmarshal(data, &either))
+	d.Size = *cmp.Or(either.Gigabytes, either.Size, &d.Size)
 	return err
 }
 
@@ -199,4 +203,10 @@ func TestRewriteContinuesAfterBadItems(t *testing.T) {
 
 	err = typed.Atomically(f.ctx, f.c, func(ctx context.Context) error { _, err := f.Rewrite(ctx); return err })
 	wantError(t, err, errkind.Invalid, "cannot be part of a transaction")
+}
+
+func TestRecipeKeepsTheOtherFields(t *testing.T) {
+	var d Disk
+	check(t, json.Unmarshal([]byte(`{"gigabytes": 5, "size": 1, "pool": "fast"}`), &d))
+	want(t, d, Disk{Size: 5, Pool: "fast"})
 }

@@ -18,9 +18,9 @@ type trigger int
 
 const (
 	noTrigger      trigger = iota
-	initialTrigger         // an item existed when the loop began
+	initialTrigger         // an item existed when the loop began, or at a resync
 	sourceTrigger          // something that the item depends on has changed
-	specTrigger            // the item itself is new, gone or in a new generation; only this cuts a backoff short
+	specTrigger            // the item itself is new, gone or in a new generation
 )
 
 // lane is one of the queues of a schedule. The lanes take turns, so that none of them starves.
@@ -41,6 +41,7 @@ const (
 	phaseRunning              // its call occupies a worker
 	phaseOverdue              // its call has outlasted the timeout, and no longer occupies a worker
 	phaseDelayed              // it waits for the end of a backoff, or of the delay of Again
+	phaseParked               // its call has failed for good, so it waits for a trigger
 )
 
 // policy configures a schedule.
@@ -58,9 +59,10 @@ type policy struct {
 //	queued            start                       running
 //	running           advance, at the timeout     overdue
 //	running, overdue  finish, with success        unknown
+//	running, overdue  finish, with Permanent      parked
 //	running, overdue  finish, otherwise           delayed
 //	delayed           advance, at its time        queued
-//	delayed           add                         queued; after a failure, only for a specTrigger
+//	delayed, parked   add                         queued; see add for the backoff after a failure
 //
 // A trigger that arrives during a call takes effect after finish. So a name never has two calls at once, in whatever case it is spelled.
 type schedule struct {
@@ -79,8 +81,9 @@ type schedule struct {
 type slot struct {
 	name     string // as it was last spelled
 	phase    phase
-	failures int     // the number of calls that have failed in a row
-	pending  trigger // the greatest trigger since its call began
+	failures int       // the number of calls that have failed in a row
+	failedAt time.Time // the end of the last of them
+	pending  trigger   // the greatest trigger since its call began
 
 	lane  lane          // while it is queued
 	place *fifo.Element // in that lane
@@ -115,6 +118,12 @@ func (s *schedule) add(name string, why trigger) {
 	switch {
 	case one.phase == phaseRunning, one.phase == phaseOverdue:
 		one.pending = max(one.pending, why)
+	case one.phase == phaseParked:
+		s.enqueue(one, to)
+	case one.failures > 0 && one.phase == phaseDelayed && why == sourceTrigger:
+		// The failing call may itself have changed the source, so a pause must remain.
+		s.alarms.cancel(one)
+		s.alarms.set(one, one.failedAt.Add(minBackoff))
 	case one.failures > 0 && why != specTrigger: // the retry will see the change
 	case one.phase == phaseDelayed:
 		s.alarms.cancel(one)
@@ -172,12 +181,15 @@ func (s *schedule) finish(name string, result error, now time.Time) (delay time.
 	s.countFailure(one, failed)
 	if failed {
 		const enoughDoublings = 20 // far more would overflow
-		delay = min(minBackoff<<min(one.failures-1, enoughDoublings), maxBackoff)
+		delay, one.failedAt = min(minBackoff<<min(one.failures-1, enoughDoublings), maxBackoff), now
 	}
 
-	if result == nil {
+	switch {
+	case result == nil:
 		delete(s.slots, strings.ToLower(name))
-	} else {
+	case isPermanent(result):
+		one.phase = phaseParked
+	default:
 		one.phase = phaseDelayed
 		s.alarms.set(one, now.Add(delay))
 	}

@@ -13,6 +13,8 @@ func play(t *testing.T, s *schedule, events string) string {
 	t.Helper()
 	triggers := map[string]trigger{"initial": initialTrigger, "source": sourceTrigger, "spec": specTrigger}
 	results := map[string]error{"ok": nil, "fail": errors.New("failure"), "again": Again(time.Hour)}
+	results["permanent"] = fmt.Errorf("wrapped: %w", Permanent(results["fail"]))
+	results["both"] = errors.Join(results["permanent"], results["fail"])
 	now := time.Unix(1, 0)
 
 	var started []string
@@ -60,7 +62,10 @@ func TestSchedule(t *testing.T) {
 			many, "spec a, spec b, start, start, fail a, 1ms, fail b, 1s, spec x, start, start, start", "a b a x b",
 		},
 		"the backoff doubles":                {one, "spec a, start, fail a, 50ms, start, fail a, 99ms, start, 1ms, start", "a a - a"},
-		"a source does not cut a backoff":    {one, "spec a, start, source a, fail a, start, source a, start", "a - -"},
+		"a source leaves the least backoff":  {one, "spec a, start, fail a, 1s, start, source a, fail a, start, 50ms, start", "a a - a"},
+		"a resync leaves a backoff":          {one, "spec a, start, fail a, initial a, start", "a -"},
+		"Permanent waits for a trigger":      {one, "spec a, start, permanent a, 9h, start, source a, start", "a - a"},
+		"Permanent beside a failure":         {one, "spec a, start, both a, 50ms, start", "a a"},
 		"a generation cuts a backoff":        {one, "spec a, start, fail a, spec a, start", "a a"},
 		"a generation during a failing call": {one, "spec a, start, spec a, source a, fail a, start", "a a"},
 		"a source cuts the delay of Again":   {one, "spec a, start, again a, start, source a, start, ok a, 2h, start", "a - a -"},

@@ -72,7 +72,7 @@ func (t *Table[T]) Hold(ctx context.Context, item Item[T]) (*Session, error) {
 	if err := checkSession(ctx, item.TTL); err != nil {
 		return nil, err
 	}
-	r, err := t.encode(item)
+	_, r, err := t.encodeNew(item)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/api"
 	"holdfast/errkind"
@@ -100,6 +101,26 @@ func (c *Cache[T]) ownSource(ignoreStatus bool) Source {
 			to.add(cmp.Or(one.after, one.before).Annotations.Name, one.trigger(specTrigger))
 		}
 	})
+}
+
+// resync returns the source that names all items of the cache at an interval.
+func (c *Cache[T]) resync(interval time.Duration) Source {
+	return Source{start: func(ctx context.Context, to sink) {
+		for pause(ctx, interval) {
+			for _, name := range c.names() {
+				to.add(name, initialTrigger)
+			}
+		}
+	}}
+}
+
+func (c *Cache[T]) names() (all []string) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for _, one := range c.items {
+		all = append(all, one.resource.Annotations.Name)
+	}
+	return all
 }
 
 // trigger returns why, unless the change only reports an item that existed at the start.

@@ -3,6 +3,7 @@ package typed
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync"
 
 	"holdfast/api"
@@ -53,6 +54,9 @@ func Open[T any](ctx context.Context, c *client.Client, kind string) (*Table[T],
 // Give the schema a version, as in {"x-holdfast-version": 2}, and raise it with each change. If the stored schema has a higher version,
 // OpenWithSchema opens the table and writes nothing, so an older program cannot take a schema back. It fails with errkind.Refused if the
 // stored schema has the same positive version, but other content.
+//
+// Once the stored schema is newer, the table cannot decode a value that lacks a property which the given schema requires. That property may
+// have been renamed, and would be read as zero.
 func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema string) (*Table[T], error) {
 	codec, err := newCodec[T](kind)
 	if err != nil {
@@ -66,17 +70,13 @@ func OpenWithSchema[T any](ctx context.Context, c *client.Client, kind, schema s
 	if _, err := c.SetSchema(latest(ctx), kind, own); err != nil && !errors.Is(err, schemaversion.ErrOlder) {
 		return nil, err
 	}
+	codec.own = newOwnSchema(c, kind, own)
 	return &Table[T]{c: c, claims: &claims{}, held: &sync.Map{}, codec: codec, schemaVersion: schemaversion.Of(own)}, nil
 }
 
-// SetMaxVersions limits how many earlier versions each item of the table keeps, for all programs. Versions take most of the memory of items
-// that change often. See client.Client.SetMaxVersions.
-func (t *Table[T]) SetMaxVersions(ctx context.Context, versions uint64) error {
-	_, err := t.c.SetMaxVersions(latest(ctx), t.kind, versions)
-	return err
-}
-
 // Create adds an item. It fails with errkind.Exists if the name is taken, even by an item that is being deleted.
+//
+// An item with an ID was read, so the new one is a copy. It takes no status, and fails with errkind.Invalid if it names a session.
 func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
 	_, err := t.Insert(ctx, item)
 	return err
@@ -85,7 +85,7 @@ func (t *Table[T]) Create(ctx context.Context, item Item[T]) error {
 // Insert is Create, and returns the item with the fields that the cluster has set, such as its ID and its revision. In a transaction,
 // those fields are empty.
 func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
-	r, err := t.encode(item)
+	item, r, err := t.encodeNew(item)
 	if err != nil {
 		return Item[T]{}, err
 	}
@@ -101,7 +101,7 @@ func (t *Table[T]) Insert(ctx context.Context, item Item[T]) (Item[T], error) {
 		}
 		return withMeta(item, r), nil
 	}
-	created, err := commit(ctx, t.c, nil, create(r))
+	created, err := commit(guarded(ctx, t.c, r), t.c, nil, create(r))
 	if err != nil {
 		return Item[T]{}, err
 	}
@@ -129,7 +129,7 @@ func (t *Table[T]) get(ctx context.Context, name string) (r *api.Resource, err e
 		return nil, errkind.Field("name", "is empty").On(t.kind, "")
 	}
 	if tx := transactionIn(ctx); tx != nil {
-		r, err = tx.get(ctx, t.c, keyOf(t.kind, name), toRead)
+		r, err = tx.get(ctx, t.c, keyOf(t.kind, name))
 	} else {
 		r, _, err = lookUp(ctx, t.c, keyOf(t.kind, name))
 	}
@@ -146,12 +146,54 @@ func (t *Table[T]) notFound(name string) error {
 // Update reads an item, lets fn change it, and writes it back. If the item has changed meanwhile, it does all of that again, until ctx
 // ends. If fn fails or changes nothing, nothing is written. Update fails with errkind.NotFound if there is no such item.
 //
-// fn may first get an earlier state of the item. What it then does has no effect, and it runs again.
+// fn sees every write that was acknowledged before the call. It may run several times, so what it tells its caller must come from its last
+// run.
 //
 // Only what fn has changed is written, in the value and in the status. So fields that T lacks stay, and other numbers keep every digit.
-// An element of an array loses both if fn changes or moves the element, or shortens the array.
+// The elements of an array are recognized by their content. Where that is ambiguous, and such fields are at stake, Update fails with
+// errkind.Refused.
 func (t *Table[T]) Update(ctx context.Context, name string, fn func(*Item[T]) error) error {
 	return t.modify(ctx, name, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
+}
+
+// UpdateItem is Update for an item that Insert or a read has returned, even if it has changed since. It never changes a later item with the
+// same name, and fails with errkind.NotFound instead. It returns the stored item. In a transaction, that keeps its revision and generation.
+func (t *Table[T]) UpdateItem(ctx context.Context, item Item[T], fn func(*Item[T]) error) (Item[T], error) {
+	return t.storeItem(ctx, item, func(stored *api.Resource) (*api.Resource, error) { return t.change(stored, fn) })
+}
+
+// SetStatus is like UpdateItem, but only stores the status that is in the value of item. A zero status clears the stored one, apart from
+// the fields that T lacks. A stored status that does not fit T is replaced.
+func (t *Table[T]) SetStatus(ctx context.Context, item Item[T]) (Item[T], error) {
+	if t.status == nil {
+		return Item[T]{}, errkind.New(errkind.Invalid, "the type %v has no status", reflect.TypeFor[T]()).
+			WithHint(`give one of its fields the tags json:"-" holdfast:"status"`)
+	}
+	return t.storeItem(ctx, item, func(stored *api.Resource) (_ *api.Resource, err error) {
+		next := *stored
+		next.Status, err = t.mergeStatus(stored.Status, &item.Value)
+		return &next, errkind.Naming(err, t.kind, item.Name)
+	})
+}
+
+// storeItem is modifyItem for a function that keeps the resource. It returns the result.
+func (t *Table[T]) storeItem(ctx context.Context, item Item[T], fn func(*api.Resource) (*api.Resource, error)) (Item[T], error) {
+	var tx *transaction
+	var next *api.Resource
+	var result Item[T]
+	err := Atomically(ctx, t.c, func(ctx context.Context) error {
+		tx = transactionIn(ctx)
+		return t.modifyItem(ctx, item, func(stored *api.Resource) (_ *api.Resource, err error) {
+			if next, err = fn(stored); err == nil {
+				result, err = t.decode(next) // before the commit, so that an error means that nothing was written
+			}
+			return next, err
+		})
+	})
+	if err != nil {
+		return Item[T]{}, err
+	}
+	return withMeta(result, tx.committed(next)), nil
 }
 
 // Delete removes an item. It fails with errkind.NotFound if there is none.
@@ -165,11 +207,16 @@ func (t *Table[T]) Delete(ctx context.Context, name string) error {
 // DeleteItem is Delete for an item that Insert or a read has returned, even if it has changed since. It never removes a later item with the
 // same name, and fails with errkind.NotFound instead.
 func (t *Table[T]) DeleteItem(ctx context.Context, item Item[T]) error {
+	return t.modifyItem(ctx, item, func(*api.Resource) (*api.Resource, error) { return nil, nil })
+}
+
+// modifyItem is modify for an item that was read. It fails with errkind.NotFound if another one has taken its name.
+func (t *Table[T]) modifyItem(ctx context.Context, item Item[T], fn func(*api.Resource) (*api.Resource, error)) error {
 	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
 		if stored.ID != item.ID {
 			return nil, t.notFound(item.Name)
 		}
-		return nil, nil
+		return fn(stored)
 	})
 }
 

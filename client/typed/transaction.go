@@ -38,7 +38,6 @@ type entry struct {
 type transaction struct {
 	c         *client.Client
 	requestID string // from client.WithRequestID, or empty
-	isFirst   bool   // no attempt came before
 
 	mu        sync.Mutex
 	revision  uint64 // that all reads show; 0 before the first one
@@ -49,7 +48,7 @@ type transaction struct {
 	nestings  []*nesting            // that have not returned yet
 	failure   error                 // why the transaction must not commit, though its function may succeed
 	compacted bool                  // a read has failed because the revision is gone
-	mayLag    bool                  // the revision may be from before the transaction began; see lagging.go
+	results   []*holdfast.Object    // of the commit
 	ended     bool
 }
 
@@ -73,7 +72,7 @@ func (tx *transaction) check(c *client.Client) error {
 }
 
 // get returns a resource as the transaction sees it, or nil.
-func (tx *transaction) get(ctx context.Context, c *client.Client, k key, why purpose) (*api.Resource, error) {
+func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.Resource, error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
 	if err := tx.check(c); err != nil {
@@ -83,7 +82,7 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key, why pur
 		tx.noteUse(ctx, k)
 		return e.now, nil
 	}
-	r, err := tx.fetch(ctx, k, why)
+	r, err := tx.fetch(ctx, k)
 	if err == nil {
 		tx.items[k] = entry{read: r, now: r}
 	}
@@ -91,13 +90,15 @@ func (tx *transaction) get(ctx context.Context, c *client.Client, k key, why pur
 }
 
 // fetch reads a resource at the transaction's revision.
-func (tx *transaction) fetch(ctx context.Context, k key, why purpose) (r *api.Resource, err error) {
+func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err error) {
 	r = tx.listed[k]
 	if r != nil {
 		return r, nil
 	}
 	if tx.revision == 0 {
-		return tx.fetchFirst(ctx, k, why)
+		// Only a linearizable read will do, even before a write. The commit would notice an older state, but the caller's function would not.
+		r, tx.revision, err = lookUp(latest(ctx), tx.c, k)
+		return r, err
 	}
 	// A read at a revision must ask the leader. Most resources have not changed since, and for those the manager's own state is enough.
 	r, revision, err := lookUp(client.ReadAtLeast(ctx, tx.revision), tx.c, k)
@@ -122,15 +123,19 @@ func (tx *transaction) modify(
 	ctx context.Context, c *client.Client, k key, by *claims, fn func(*api.Resource) (*api.Resource, error),
 ) error {
 	for range maxRewrites {
-		stored, err := tx.get(ctx, c, k, toWrite)
+		stored, err := tx.get(ctx, c, k)
 		if err != nil {
 			return err
 		}
+		if err := refuseNamesake(ctx, c, stored); err != nil {
+			return err
+		}
+
 		next, err := fn(stored)
 		if err != nil {
 			return err
 		}
-		if err := tx.write(ctx, k, stored, next, by); !errors.Is(err, errOvertaken) {
+		if err := tx.write(guarded(ctx, c, stored, next), k, stored, next, by); !errors.Is(err, errOvertaken) {
 			return err
 		}
 	}
@@ -216,6 +221,8 @@ func (tx *transaction) withOptions(ctx context.Context) context.Context {
 func (tx *transaction) noteClaims(results []*holdfast.Object) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
+	tx.results = results
+
 	ids := map[key]string{}
 	for _, o := range results { // the creation of a name comes after its removal
 		ids[keyFor(o.GetResource())] = o.GetResource().ID
@@ -225,6 +232,20 @@ func (tx *transaction) noteClaims(results []*holdfast.Object) {
 			e.claims.note(k.name, cmp.Or(ids[k], e.now.ID), e.now.TTL != nil)
 		}
 	}
+}
+
+// committed returns a resource that the transaction has written, with the meta that its commit has given it.
+func (tx *transaction) committed(r *api.Resource) *api.Resource {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	for _, o := range tx.results {
+		if o.GetResource().ID == r.ID {
+			stored := *r
+			stored.Meta = o.GetResource().Meta
+			return &stored
+		}
+	}
+	return r
 }
 
 // isChanged reports whether the transaction must write something for the name.
@@ -283,5 +304,6 @@ func (tx *transaction) explain(err error) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(tx.items)), entry.isRecreated) {
 		return err
 	}
-	return e.WithHint("an item with finalizers or children keeps its name after Delete; wait until it is gone, and create the new one then")
+	return e.WithHint("an item with finalizers or children keeps its name after Delete, so nothing was written; replace it with Put, " +
+		"which keeps its children")
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/managertest"
 )
 
@@ -97,9 +98,7 @@ func TestResourceApplyReadsInBatches(t *testing.T) {
 
 // The stored values do not fit into the reply to one batch.
 func TestResourceApplyReplacesLargeValues(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it stores 36 MB")
-	}
+	prereq.Long(t) // it stores 36 MB
 	synctest.Test(t, func(t *testing.T) {
 		const count = 40
 		m := managertest.New(t)

@@ -53,10 +53,9 @@ func (p *plane) reconcileTenant(ctx context.Context, t typed.Item[Tenant]) error
 	if !isReady || len(missing) > 0 {
 		return nil
 	}
-	return p.tenants.Update(ctx, t.Name, func(stored *typed.Item[Tenant]) error {
-		stored.Value.Ready = t.Generation
-		return nil
-	})
+	t.Value.Ready = t.Generation
+	_, err = p.tenants.SetStatus(ctx, t)
+	return err
 }
 
 // databaseController gives each database a server, and a first backup.
@@ -83,10 +82,9 @@ func (p *plane) reconcileDatabase(ctx context.Context, d typed.Item[Database]) e
 		return p.backups.Create(ctx, typed.Item[Backup]{Name: d.Name + "/first", Owner: "database/" + d.Name})
 	}
 
-	return p.databases.Update(ctx, d.Name, func(stored *typed.Item[Database]) error {
-		stored.Value.Ready = slices.ContainsFunc(backups, func(b typed.Item[Backup]) bool { return b.Value.Done })
-		return nil
-	})
+	d.Value.Ready = slices.ContainsFunc(backups, func(b typed.Item[Backup]) bool { return b.Value.Done })
+	_, err = p.databases.SetStatus(ctx, d)
+	return err
 }
 
 // backupController takes a snapshot for each backup.
@@ -103,8 +101,7 @@ func (p *plane) reconcileBackup(ctx context.Context, b typed.Item[Backup]) error
 		return err
 	}
 
-	return p.backups.Update(ctx, b.Name, func(stored *typed.Item[Backup]) error {
-		stored.Value.Done = true
-		return nil
-	})
+	b.Value.Done = true
+	_, err := p.backups.SetStatus(ctx, b)
+	return err
 }

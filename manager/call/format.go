@@ -17,7 +17,7 @@ func (i *Interceptor) readFormat(ctx context.Context, method string, r *state.Re
 		return err
 	}
 
-	r.IsUndeclared = format < clusterformat.Oldest
+	r.IsUndeclared, r.IsBehind = format < clusterformat.Oldest, format < clusterformat.Newest
 	r.FromSwarmKit = isSwarmKit && strings.HasPrefix(method, "/docker.swarmkit.v1.") // SwarmKit's clients call no other services
 
 	// While the cluster waits for its upgrade, the store says so, and the client that goes with the old format can release the hold.

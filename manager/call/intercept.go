@@ -52,6 +52,8 @@ type Interceptor struct {
 	Logger     *slog.Logger
 	// CheckChanges fails unless a caller with a scope may make the changes of a transaction. If it is nil, such callers cannot write.
 	CheckChanges func(Caller, []state.Change) error
+	// Sees reports whether a caller with a scope may read an object. If it is nil, no error of their writes names another object.
+	Sees func(Caller, state.Object) bool
 	// ForViewer returns a reply without what viewers may not see.
 	ForViewer func(reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
@@ -353,6 +355,7 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 			return nil, errkind.New(errkind.NotAllowed, "this server accepts no writes with a scoped certificate")
 		}
 		r.Check = func(changes []state.Change) error { return i.CheckChanges(caller, changes) }
+		r.Sees = func(o state.Object) bool { return i.Sees != nil && i.Sees(caller, o) }
 	}
 	if r.ID != "" {
 		if _, err := wire.ParseRequestID(r.ID); err != nil {

@@ -2,7 +2,6 @@ package objectapi
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
@@ -55,7 +54,7 @@ func checkPreconditions(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest
 		case changed != nil && changed.position == i:
 			err = changed.err(tx.Revision())
 		case p.GetUnchanged() == nil:
-			err = testPrecondition(tx, who, r, p, known)
+			err = testPrecondition(tx, who, p, known)
 		}
 		if err != nil {
 			return errkind.Within(err, fmt.Sprintf("preconditions[%d]", i))
@@ -65,7 +64,7 @@ func checkPreconditions(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest
 }
 
 // testPrecondition returns nil if a precondition on one object holds, or else the reason why it does not.
-func testPrecondition(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, p *holdfast.Precondition, known versionsByName) error {
+func testPrecondition(tx *store.Tx, who *rights.Rights, p *holdfast.Precondition, known versionsByName) error {
 	k, err := query.Table("kind", p.Kind)
 	if err != nil {
 		return err
@@ -74,46 +73,30 @@ func testPrecondition(tx *store.Tx, who *rights.Rights, r *holdfast.TxnRequest, 
 	if err != nil {
 		return err
 	}
-	e := testVersion(now.version, p)
-	hasEnded := (now.hasEnded && !guardsOwnWrite(r, p)) || (p.SameIncarnation && k.IsInherited(tx, p.ID))
-	if e == nil && now.version != 0 && hasEnded {
+	e := testVersion(now, p)
+	hasEnded := (p.GetExists() && k.HasEnded(tx, p.ID)) || (p.SameIncarnation && k.IsInherited(tx, p.ID))
+	if e == nil && now != 0 && hasEnded {
 		e = errkind.New(errkind.OutOfSequence, "is from before the cluster was restored")
 	}
 	if e == nil {
 		return nil
 	}
-	e.Seen, e.Now = p.GetVersion(), now.version
+	e.Seen, e.Now = p.GetVersion(), now
 	return e.On(k.Noun(), subject(p)).WithHint("read the object again and repeat the change")
 }
 
-// guardsOwnWrite reports whether a precondition names by its ID an object that the request itself writes. Tables add one to each write. It
-// is no fence, and must not keep a program from removing the item of an ended session.
-func guardsOwnWrite(r *holdfast.TxnRequest, p *holdfast.Precondition) bool {
-	return p.ID != "" && slices.ContainsFunc(r.Operations, func(o *holdfast.Operation) bool {
-		_, id, _ := target(o) // checkTxn has checked it
-		return id == p.ID
-	})
-}
-
 // versionsByName remembers what names refer to, so that a request decodes each object at most once under the write lock.
-type versionsByName map[tableName]subjectState
-
-// subjectState is what a precondition tests of an object. The zero value means that the object does not exist.
-type subjectState struct {
-	version  uint64
-	hasEnded bool // see store.AnyTable.HasEnded
-}
+type versionsByName map[tableName]uint64
 
 type tableName struct {
 	table              *store.AnyTable
 	resourceKind, name string
 }
 
-// lookUpSubject returns the state of the object that a precondition names.
-func lookUpSubject(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdfast.Precondition, known versionsByName,
-) (subjectState, error) {
+// lookUpSubject returns the version of the object that a precondition names, or 0 if there is none.
+func lookUpSubject(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdfast.Precondition, known versionsByName) (uint64, error) {
 	if p.ID != "" {
-		return subjectState{who.Version(tx, k, p.ID), k.HasEnded(tx, p.ID)}, nil
+		return who.Version(tx, k, p.ID), nil
 	}
 	key := tableName{k, strings.ToLower(p.ResourceKind), strings.ToLower(p.Name)}
 	if version, ok := known[key]; ok {
@@ -121,9 +104,9 @@ func lookUpSubject(tx *store.Tx, who *rights.Rights, k *store.AnyTable, p *holdf
 	}
 	switch o, err := nameIn(who, p).Get(tx, k); {
 	case err == nil:
-		known[key] = subjectState{o.GetMeta().Version.Index, k.HasEnded(tx, o.GetID())}
+		known[key] = o.GetMeta().Version.Index
 	case !errkind.Is(err, errkind.NotFound):
-		return subjectState{}, err
+		return 0, err
 	}
 	return known[key], nil
 }

@@ -68,7 +68,7 @@ func operationFor(tx *store.Tx, put *holdfast.Put) (*holdfast.Operation, error) 
 	found, err := query.Name{ResourceKind: given.Kind, Name: given.Annotations.Name}.Get(tx, store.Resources.AnyTable)
 	if errkind.Is(err, errkind.NotFound) {
 		fresh := *given
-		fresh.ID, fresh.Meta = "", api.Meta{}
+		fresh.ID = ""
 		return &holdfast.Operation{Op: &holdfast.Operation_Create{Create: query.Wrap(&fresh)}}, nil
 	}
 	if err != nil {
@@ -81,7 +81,15 @@ func operationFor(tx *store.Tx, put *holdfast.Put) (*holdfast.Operation, error) 
 		return nil, errkind.New(errkind.Refused, "is being deleted, so it cannot be replaced").On(store.Resources.Noun(), nameOf(stored)).
 			WithHint("wait until it is gone, or use update")
 	}
-	next := kinds.ReplaceResource(stored, given, put.KeepStatus)
+
+	isOther := (given.ID != "" && given.ID != stored.ID) || given.Meta.CreatedVersion.Index != stored.Meta.CreatedVersion.Index
+	isCopy := given.Meta.Version.Index != 0 && isOther
+	if isCopy {
+		if given, err = kinds.AsCopy(given); err != nil {
+			return nil, errkind.Within(err, "resource")
+		}
+	}
+	next := kinds.ReplaceResource(stored, given, put.KeepStatus || isCopy)
 	return &holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: query.Wrap(next)}}}, nil
 }
 

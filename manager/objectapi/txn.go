@@ -1,6 +1,7 @@
 package objectapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ func (s *Server) Txn(ctx context.Context, r *holdfast.TxnRequest) (*holdfast.Txn
 		results, err = s.transact(tx, who, r, lists, restored)
 		if err == nil && isDryRun {
 			ofRestores = restoreWarnings(r.Operations, restored.tx, tx)
-			return errDryRun
+			return cmp.Or(tx.CheckLabels(), errDryRun)
 		}
 		return err
 	})

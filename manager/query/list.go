@@ -122,6 +122,9 @@ func (l *List) items(tx store.ReadTx) (iter.Seq[item], error) {
 
 // kept returns the items that the filter selects. They may include some outside of the list's bounds.
 func (l *List) kept(tx store.ReadTx) (iter.Seq[item], error) {
+	if items, ok := l.labeledItems(tx); ok {
+		return items, nil
+	}
 	if items, ok := l.encodedItems(tx); ok {
 		return items, nil
 	}

@@ -82,7 +82,7 @@ func (l *List) encodedItems(tx store.ReadTx) (_ iter.Seq[item], ok bool) {
 // ok is false if the list needs a scan. That is so for other orders and other objects, and if Keep must be applied to count the resources.
 func (l List) Front(tx store.ReadTx, limit int, skipsCount bool) (page []store.Encoded, total uint64, ok bool) {
 	isCountable := skipsCount || l.Keep == nil
-	if !l.isOfOneKind() || l.Sort != holdfast.Sort_SORT_NAME || limit <= 0 || !isCountable {
+	if !l.isOfOneKind() || l.Sort != holdfast.Sort_SORT_NAME || limit <= 0 || !isCountable || l.isFasterByLabel(tx, limit) {
 		return nil, 0, false
 	}
 	names, ok := l.remainingNames(tx)

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -42,6 +43,22 @@ func (s *shortcuts) hasLabels(a annotations.Encoded) bool {
 		}
 	}
 	return true
+}
+
+// labelValues yields each label that must have one of some values.
+func (s *shortcuts) labelValues() iter.Seq2[string, []string] {
+	return func(yield func(string, []string) bool) {
+		for key, values := range s.labels.Sets() {
+			if !yield(key, values) {
+				return
+			}
+		}
+		for key, value := range s.labelMap {
+			if value != "" && !yield(key, []string{value}) {
+				return
+			}
+		}
+	}
 }
 
 // Cues returns cues for the changes that may concern the filter. Each one alone covers all selected objects. If there are several, the

@@ -22,7 +22,12 @@ import (
 // minTTL is the shortest time to live. A shorter one would pass while a client looks for a new leader.
 const minTTL = time.Second
 
-func createResource(tx *store.Tx, r *api.Resource) (*api.Resource, error) {
+func createResource(tx *store.Tx, r *api.Resource) (_ *api.Resource, err error) {
+	if wasRead := r.Meta.Version.Index != 0; wasRead {
+		if r, err = kinds.AsCopy(r); err != nil {
+			return nil, err
+		}
+	}
 	if err := checkResource(tx, nil, r); err != nil {
 		return nil, err
 	}

@@ -71,6 +71,8 @@ type Request struct {
 	// IsUndeclared is set if the caller has not declared which cluster format it knows. An update then keeps the stored fields that such a
 	// caller may have dropped.
 	IsUndeclared bool
+	// IsBehind is set if the caller does not know the newest cluster format. An update then keeps the stored fields of that format.
+	IsBehind bool
 	// FromSwarmKit is set if the caller knows only SwarmKit's fields. An update then keeps all stored fields that Holdfast has added.
 	FromSwarmKit bool
 
@@ -87,6 +89,8 @@ type Request struct {
 
 	// Check is set if the caller has limited rights. The transaction fails with its error, before anything is proposed.
 	Check func(changes []Change) error
+	// Sees is set if the caller may not read all objects. An error names only those for which it returns true.
+	Sees func(Object) bool
 
 	// Done is called with the revision of the outcome, before Update returns. It may be nil.
 	Done func(revision uint64)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/selector"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -19,8 +20,9 @@ type group struct {
 	interest store.Interest // changes that wake the stream
 }
 
-// maxValues is how many exact values of a kind can wake a stream. With more of them, every change of the kind does.
-const maxValues = 16
+// maxValues is how many exact values of a kind can wake a stream. With more of them, every change of the kind does. A selector's
+// largest set must fit.
+const maxValues = selector.MaxValues
 
 // members are the watchers of one kind.
 type members struct {

@@ -31,6 +31,16 @@ type item struct {
 	owner      string
 	finalizers string // with commas between them
 	isDeleting bool
+
+	seat   string // the label with that key
+	status string
+}
+
+func (i item) labels() map[string]string {
+	if i.seat == "" {
+		return nil
+	}
+	return map[string]string{"seat": i.seat}
 }
 
 func (i item) finalizerList() []string {
@@ -64,6 +74,12 @@ type door interface {
 	transact(created, deleted []item) error
 	// where returns the names of the widgets that a selector matches.
 	where(selector string) (names []string, _ error)
+	// put creates or replaces an item, at any version.
+	put(item) error
+	// duplicate reads a widget, and writes the answer back under another name.
+	duplicate(from, to string) error
+	// index declares an index for the label seat of widgets.
+	index(unique bool) error
 	// setSchema gives widgets a schema.
 	setSchema(schema string, force bool) error
 

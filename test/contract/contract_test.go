@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
 )
@@ -107,40 +108,41 @@ func TestRestoreEndsFences(t *testing.T) {
 			c.fails(c.create(widget("late").in(session), guard{}), errkind.Refused)
 		}
 		c.fails(c.create(widget("late"), guard{other: &leader}), errkind.OutOfSequence)
-		c.fails(c.renew(leader), errkind.Refused)
-		if _, isHTTP := c.door.(httpDoor); isHTTP { // the other doors give a version with every write, so it is no fence there
-			c.fails(c.update(leader), errkind.OutOfSequence)
-			c.fails(c.update(leader.withValue("2")), errkind.OutOfSequence)
+		c.fails(errorOf(c.admin.Expiry().Renew(c.context(), &holdfast.RenewRequest{ID: sessions[0]})), errkind.Refused)
+		c.fails(c.update(leader), errkind.OutOfSequence)
+		if _, isGo := c.door.(goDoor); !isGo { // a table renews by name, and only Lead has a fence
+			c.fails(c.renew(leader), errkind.OutOfSequence)
 		}
 
 		// Other items keep their versions, and the former leader can make way.
 		c.ok(c.renew(plain))
 		c.ok(c.create(widget("door"), guard{other: &plain}))
-		c.ok(c.remove(leader))
+		c.ok(c.remove(must(c.get("leader", "painter"))))
 		c.ok(c.create(widget("gate"), guard{session: must(c.startSession("painter"))}))
 	})
 }
 
-// A program may keep its own items in the kinds that Holdfast's clients use. They behave like those of any other kind.
-func TestOwnItemsAreNoFences(t *testing.T) {
+// A program may keep its own items in the kinds that Holdfast's clients use. No value tells them apart, so a restore gives all a new
+// version.
+func TestRestoreEndsFencesWithAnyValue(t *testing.T) {
 	throughEachDoor(t, func(c *cluster) {
 		c.door = c.scoped(api.KindRight{Kind: "widget", Write: true},
 			api.KindRight{Kind: "session", NamePrefix: "ann", Write: true}, api.KindRight{Kind: "leader", NamePrefix: "ann", Write: true})
 
 		var all []item
 		for _, kind := range []string{"session", "leader"} {
-			own := item{kind: kind, name: "ann", value: `{"cart":1}`, ttl: time.Hour}
-			c.ok(c.update(c.add(own).withTTL(0)))
-			c.ok(c.update(must(c.get(kind, own.name)).withTTL(time.Hour)))
-			all = append(all, must(c.get(kind, own.name)))
+			all = append(all, c.add(item{kind: kind, name: "ann", value: `{"cart":1}`, ttl: time.Hour}))
 		}
 		c.refound()
 
 		for _, own := range all {
+			c.fails(c.create(widget(own.kind), guard{other: &own}), errkind.OutOfSequence)
+			c.fails(c.update(own.withValue(`{"cart":2}`)), errkind.OutOfSequence)
+
+			own = must(c.get(own.kind, own.name))
 			c.ok(c.renew(own))
 			c.ok(c.create(widget(own.kind), guard{other: &own}))
 			c.ok(c.update(own.withValue(`{"cart":2}`)))
-			c.fails(c.update(own.withValue(`{"cart":3}`)), errkind.OutOfSequence)
 		}
 	})
 }

@@ -27,21 +27,31 @@ func openGo(c *cluster, b ca.Bundle) door {
 	return goDoor{c, conn, map[string]*typed.Session{}}
 }
 
-func (d goDoor) table(kind string) *typed.Table[json.RawMessage] {
-	return must(typed.Open[json.RawMessage](d.c.context(), d.client, kind))
+// content is any value, with any status.
+type content struct {
+	json.RawMessage
+	Status json.RawMessage `json:"-" holdfast:"status"`
 }
 
-func (i item) typed() typed.Item[json.RawMessage] {
-	return typed.Item[json.RawMessage]{
-		Name: i.name, Value: json.RawMessage(i.value), TTL: i.ttl, Session: i.session, Owner: i.owner, Finalizers: i.finalizerList(),
+func (d goDoor) table(kind string) *typed.Table[content] {
+	return must(typed.Open[content](d.c.context(), d.client, kind))
+}
+
+func (i item) typed() typed.Item[content] {
+	value := content{RawMessage: json.RawMessage(i.value)}
+	if i.status != "" {
+		value.Status = json.RawMessage(i.status)
+	}
+	return typed.Item[content]{
+		Name: i.name, Value: value, TTL: i.ttl, Session: i.session, Owner: i.owner, Finalizers: i.finalizerList(), Labels: i.labels(),
 	}
 }
 
 func (d goDoor) get(kind, name string) (item, error) {
 	i, err := d.table(kind).Get(d.c.context(), name)
 	return item{
-		kind, name, string(i.Value), i.TTL, i.Session, i.Revision,
-		i.Owner, strings.Join(i.Finalizers, ","), !i.DeletedAt.IsZero(),
+		kind, name, string(i.Value.RawMessage), i.TTL, i.Session, i.Revision,
+		i.Owner, strings.Join(i.Finalizers, ","), !i.DeletedAt.IsZero(), i.Labels["seat"], string(i.Value.Status),
 	}, err
 }
 
@@ -117,7 +127,7 @@ func (d goDoor) startSession(election string) (_ string, err error) {
 func (d goDoor) endSession(id string) error { return d.sessions[id].Close() }
 
 func (d goDoor) amend(i item) error {
-	return d.table(i.kind).Update(d.c.context(), i.name, func(stored *typed.Item[json.RawMessage]) error {
+	return d.table(i.kind).Update(d.c.context(), i.name, func(stored *typed.Item[content]) error {
 		*stored = i.typed()
 		return nil
 	})
@@ -154,4 +164,19 @@ func (d goDoor) where(selector string) (names []string, _ error) {
 
 func (d goDoor) setSchema(schema string, force bool) error {
 	return errorOf(d.client.SetSchema(d.c.context(), "widget", &api.Schema{JSON: schema, Forced: force}))
+}
+
+func (d goDoor) put(i item) error { return d.table(i.kind).Put(d.c.context(), i.typed()) }
+
+func (d goDoor) duplicate(from, to string) error {
+	answer := must(d.table("widget").Get(d.c.context(), from))
+	answer.Name = to
+	return d.table("widget").Put(d.c.context(), answer)
+}
+
+func (d goDoor) index(unique bool) error {
+	if unique {
+		return d.table("widget").UniqueLabel(d.c.context(), "seat")
+	}
+	return d.table("widget").IndexLabel(d.c.context(), "seat")
 }

@@ -49,7 +49,10 @@ func (i item) object(id string) *holdfast.Object {
 		ID: id, Kind: i.kind, Annotations: api.Annotations{Name: i.name}, Payload: jsonvalue.Wrap([]byte(i.value)), SessionID: i.session,
 		Owner: i.owner, Finalizers: i.finalizerList(),
 	}
-	r.Meta.Version.Index = i.version
+	r.Meta.Version.Index, r.Annotations.Labels = i.version, i.labels()
+	if i.status != "" {
+		r.Status = jsonvalue.Wrap([]byte(i.status))
+	}
 	if i.ttl != 0 {
 		r.TTL = types.DurationProto(i.ttl)
 	}
@@ -102,6 +105,7 @@ func (d grpcDoor) get(kind, name string) (item, error) {
 	return item{
 		kind, name, string(r.GetPayload().GetValue()), kinds.TTL(r), r.GetSessionID(), r.GetMeta().Version.Index,
 		r.GetOwner(), strings.Join(r.GetFinalizers(), ","), kinds.IsDeleting(r),
+		r.GetAnnotations().Labels["seat"], string(r.GetStatus().GetValue()),
 	}, err
 }
 
@@ -137,7 +141,9 @@ func (d grpcDoor) renew(i item) error {
 	if err != nil {
 		return err
 	}
-	return errkind.FromStatus(errorOf(holdfast.NewExpiryClient(d.conn).Renew(d.c.context(), &holdfast.RenewRequest{ID: r.ID})))
+	unchanged := &holdfast.Precondition{Kind: resources, ID: r.ID, Test: &holdfast.Precondition_Version{Version: i.version}}
+	request := &holdfast.RenewRequest{ID: r.ID, Preconditions: []*holdfast.Precondition{unchanged}}
+	return errkind.FromStatus(errorOf(holdfast.NewExpiryClient(d.conn).Renew(d.c.context(), request)))
 }
 
 func (d grpcDoor) watch(kind, prefix string, after uint64, n int) (changes []string, _ error) {
@@ -202,5 +208,23 @@ func (d grpcDoor) transact(created, deleted []item) error {
 func (d grpcDoor) setSchema(schema string, force bool) error {
 	o := must(d.objects.Get(d.c.context(), &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: "widget"})).Object
 	o.GetExtension().Schema = &api.Schema{JSON: schema, Forced: force}
+	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}}, guard{})
+}
+
+func (d grpcDoor) put(i item) error { return d.putResource(i.object("").GetResource()) }
+
+func (d grpcDoor) putResource(r *api.Resource) error {
+	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Put{Put: &holdfast.Put{Resource: r, KeepStatus: r.Status == nil}}}, guard{})
+}
+
+func (d grpcDoor) duplicate(from, to string) error {
+	answer := must(d.read("widget", from))
+	answer.Annotations.Name = to
+	return d.putResource(answer)
+}
+
+func (d grpcDoor) index(unique bool) error {
+	o := must(d.objects.Get(d.c.context(), &holdfast.GetRequest{Kind: holdfast.Kind_KIND_EXTENSION, Name: "widget"})).Object
+	o.GetExtension().IndexedLabels = []api.IndexedLabel{{Key: "seat", Unique: unique}}
 	return d.commit(&holdfast.Operation{Op: &holdfast.Operation_Update{Update: &holdfast.Update{Object: o}}}, guard{})
 }

@@ -33,11 +33,12 @@ func openHTTP(c *cluster, b ca.Bundle) door {
 type answer struct {
 	ID, Kind, Name, TTL, Session, Detail, Action string
 
-	Version uint64 `json:"version,string"`
-	Value   json.RawMessage
-	Item    *answer
-	Items   []answer
-	Meta    struct {
+	Version       uint64 `json:"version,string"`
+	Value, Status json.RawMessage
+	Labels        map[string]string
+	Item          *answer
+	Items         []answer
+	Meta          struct {
 		Owner, DeletedAt string
 		Finalizers       []string
 	}
@@ -97,6 +98,12 @@ func (i item) fields() object {
 	if i.finalizers != "" {
 		o["finalizers"] = i.finalizerList()
 	}
+	if i.seat != "" {
+		o["labels"] = i.labels()
+	}
+	if i.status != "" {
+		o["status"] = json.RawMessage(i.status)
+	}
 	if i.version != 0 {
 		o["version"] = i.version
 	}
@@ -107,7 +114,7 @@ func (d httpDoor) get(kind, name string) (item, error) {
 	a, err := d.call("GET resources/"+kind+"/"+name, nil, "")
 	return item{
 		kind, name, string(a.Value), must(time.ParseDuration(cmp.Or(a.TTL, "0"))), a.Session, a.Version,
-		a.Meta.Owner, strings.Join(a.Meta.Finalizers, ","), a.Meta.DeletedAt != "",
+		a.Meta.Owner, strings.Join(a.Meta.Finalizers, ","), a.Meta.DeletedAt != "", a.Labels["seat"], string(a.Status),
 	}, err
 }
 
@@ -213,4 +220,20 @@ func (d httpDoor) setSchema(schema string, force bool) error {
 	var body object
 	d.c.ok(json.Unmarshal([]byte(schema), &body))
 	return errorOf(d.call(fmt.Sprint("PUT schemas/widget?force=", force), body, ""))
+}
+
+func (d httpDoor) put(i item) error { return d.update(i) }
+
+func (d httpDoor) duplicate(from, to string) error {
+	var answer object
+	body := must(d.open("GET resources/widget/"+from, nil, ""))
+	d.c.ok(cmp.Or(json.NewDecoder(body).Decode(&answer), body.Close()))
+
+	answer["name"] = to
+	delete(answer, "version")
+	return errorOf(d.call("PUT resources/widget/"+to, answer, ""))
+}
+
+func (d httpDoor) index(unique bool) error {
+	return errorOf(d.call("PUT indexes/widget/seat", object{"unique": unique}, ""))
 }

@@ -106,16 +106,21 @@ const (
 	callsUpdate
 	callsIdleUpdate
 	callsFailingUpdate
+	callsAtomically
 	callsDelete
 	callsGet
 )
 
-// operate makes one call of a table.
-func (h *itemHistory) operate(ctx context.Context, table *typed.Table[int], call tableCall, name string) (step itemStep, err error) {
+// operate makes one call of a table. Whatever a run of its function is shown counts as a read, even if that run has no effect.
+func (h *itemHistory) operate(
+	ctx context.Context, c *client.Client, table *typed.Table[int], call tableCall, item int,
+) (step itemStep, err error) {
 	errGivenUp, fresh := errors.New("the function has failed"), int(h.values.Add(1))+1
-	update := func(fn func(*int) error) error {
+	name, from := fmt.Sprint("r", item), h.now()
+	update := func(ctx context.Context, fn func(*int) error) error {
 		return table.Update(ctx, name, func(i *typed.Item[int]) error {
 			step.seen = i.Value
+			h.add(item, itemStep{does: "read", seen: i.Value}, from)
 			return fn(&i.Value)
 		})
 	}
@@ -127,11 +132,16 @@ func (h *itemHistory) operate(ctx context.Context, table *typed.Table[int], call
 		err = table.Put(ctx, typed.Item[int]{Name: name, Value: step.value})
 	case callsUpdate:
 		step = itemStep{does: "swap", value: fresh}
-		err = update(func(value *int) error { *value = fresh; return nil })
+		err = update(ctx, func(value *int) error { *value = fresh; return nil })
 	case callsIdleUpdate:
-		err = update(func(*int) error { return nil })
+		err = update(ctx, func(*int) error { return nil })
 	case callsFailingUpdate:
-		err = update(func(*int) error { return errGivenUp })
+		err = update(ctx, func(*int) error { return errGivenUp })
+	case callsAtomically:
+		step = itemStep{does: "swap", value: fresh}
+		err = typed.Atomically(ctx, c, func(ctx context.Context) error {
+			return update(ctx, func(value *int) error { *value = fresh; return nil })
+		})
 	case callsDelete:
 		step.does = "delete"
 		err = table.Delete(ctx, name)
@@ -153,7 +163,7 @@ func (h *itemHistory) operate(ctx context.Context, table *typed.Table[int], call
 // use starts goroutines that share a client, so that their gets and writes share calls. They make the given calls, or else all.
 func (h *itemHistory) use(c *client.Client, goroutines int, calls ...tableCall) {
 	if len(calls) == 0 {
-		calls = []tableCall{callsPut, callsUpdate, callsIdleUpdate, callsFailingUpdate, callsDelete, callsGet}
+		calls = []tableCall{callsPut, callsUpdate, callsIdleUpdate, callsFailingUpdate, callsAtomically, callsDelete, callsGet}
 	}
 	table := openTable[int](h.t, c, "register")
 	for range goroutines {
@@ -161,7 +171,7 @@ func (h *itemHistory) use(c *client.Client, goroutines int, calls ...tableCall) 
 			for !h.stop.Load() {
 				item, from := rand.N(len(h.ops)), h.now()
 				ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-				step, err := h.operate(ctx, table, calls[rand.N(len(calls))], fmt.Sprint("r", item))
+				step, err := h.operate(ctx, c, table, calls[rand.N(len(calls))], item)
 				cancel()
 
 				switch kind := errkind.Of(err); {

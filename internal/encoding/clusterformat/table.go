@@ -21,6 +21,7 @@ const LocalVolumes = 8
 func Settings() Fields {
 	return Fields{
 		NewField[api.Drain]("StopBoundTasks", "drains that stop only the tasks with local data"),
+		NewField[api.Extension]("IndexedLabels", "indexes of labels"),
 		NewField[holdfast.Object_LocalVolume]("LocalVolume", "records of local volumes"),
 	}
 }

@@ -88,6 +88,19 @@ func ReplaceResource(stored, with *api.Resource, keepsStatus bool) *api.Resource
 	return &next
 }
 
+// AsCopy returns what may be stored of a resource that was read, and is now written as another one. The status describes the original, and
+// with its session, the copy would vanish.
+func AsCopy(r *api.Resource) (*api.Resource, error) {
+	if r.SessionID != "" {
+		return nil, errkind.Field("session_id", "is set in a copy of another item, which would vanish with that session").
+			WithHint("leave out the session; to join it on purpose, write a new item instead of one that you have read")
+	}
+
+	fresh := *r
+	fresh.Status = nil
+	return &fresh, nil
+}
+
 // AddFinalizers returns the stored finalizers, and those of a write that they lack. A writer that has not read the resource cannot know
 // which ones its controllers have added.
 func AddFinalizers(stored, written []string) []string {

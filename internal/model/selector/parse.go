@@ -10,7 +10,8 @@ import (
 const (
 	maxText         = 4 << 10 // bytes
 	maxRequirements = 32
-	maxValues       = 64 // in one set
+	// MaxValues is the size of the largest set.
+	MaxValues = 64
 )
 
 // path is the field name in errors.
@@ -161,8 +162,8 @@ func (p *parser) set() ([]string, error) {
 		if err := p.advance(); err != nil {
 			return nil, err
 		}
-		if len(values) == maxValues {
-			return nil, p.tooMany(maxValues, "values in one set")
+		if len(values) == MaxValues {
+			return nil, p.tooMany(MaxValues, "values in one set")
 		}
 		v, err := p.value()
 		if err != nil {

@@ -89,7 +89,7 @@ func (s *Server) Renew(ctx context.Context, request *holdfast.RenewRequest) (*ho
 		if r.TTL == nil {
 			return errkind.New(errkind.Refused, "has no time to live").On(store.Resources.Noun(), kinds.QualifiedName(r.Kind, r.Annotations.Name))
 		}
-		if store.Resources.HasEnded(tx, r.ID) {
+		if store.Resources.HasEnded(tx, r.ID) && !namesVersion(request) {
 			return errkind.New(errkind.Refused, "has ended, because the cluster was restored").On(r.Kind, r.Annotations.Name)
 		}
 		s.mu.Lock()

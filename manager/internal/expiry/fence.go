@@ -2,6 +2,7 @@ package expiry
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -41,7 +42,7 @@ func testFences(tx *store.Tx, who *rights.Rights, request *holdfast.RenewRequest
 		table := store.TableOf(p.Kind)
 		now := who.Version(tx, table, p.ID)
 		holds := now != 0 && (p.GetExists() || now == p.GetVersion())
-		hasEnded := p.ID != request.ID && table.HasEnded(tx, p.ID) // the renewed item itself gets a clearer error
+		hasEnded := p.GetExists() && p.ID != request.ID && table.HasEnded(tx, p.ID) // the renewed item itself gets a clearer error
 		if !holds || hasEnded || (p.SameIncarnation && table.IsInherited(tx, p.ID)) {
 			return &errkind.Error{
 				Kind: errkind.OutOfSequence, Object: table.Noun(), ID: p.ID, Field: fmt.Sprintf("preconditions[%d]", i),
@@ -50,4 +51,10 @@ func testFences(tx *store.Tx, who *rights.Rights, request *holdfast.RenewRequest
 		}
 	}
 	return nil
+}
+
+// namesVersion reports whether a renewal requires a version of its own item. A restore has changed that of an ended session, so only a
+// caller that has read the item since then can know it.
+func namesVersion(request *holdfast.RenewRequest) bool {
+	return slices.ContainsFunc(request.Preconditions, func(p *holdfast.Precondition) bool { return p.ID == request.ID && p.GetVersion() != 0 })
 }

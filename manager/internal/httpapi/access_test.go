@@ -105,6 +105,9 @@ func needs() map[string]struct {
 		"DELETE /v1/resources/{kind}/{name}": {mayWrite, ""},
 		"POST /v1/renew/{kind}/{name}":       {mayWrite, ""},
 		"GET /v1/kinds":                      {mayConnect, ""},
+		"GET /v1/indexes/{kind}":             {mayList, ""},
+		"PUT /v1/indexes/{kind}/{name}":      {mayAdminister, `{"unique": true}`},
+		"DELETE /v1/indexes/{kind}/{name}":   {mayAdminister, ""},
 		"GET /v1/schemas/{kind}":             {mayList, ""},
 		"PUT /v1/schemas/{kind}":             {mayAdminister, `{"title": "other"}`},
 		"DELETE /v1/schemas/{kind}":          {mayAdminister, ""},
@@ -121,6 +124,9 @@ func (s secured) prepare(endpoint string) string {
 	switch {
 	case strings.Contains(endpoint, "schemas"):
 		s.do("PUT /v1/schemas/widget", "true").want(204)
+	case strings.Contains(endpoint, "indexes"):
+		s.do("DELETE /v1/indexes/widget/door", "")
+		s.do("PUT /v1/indexes/widget/door", `{"unique": false}`).want(204)
 	case endpoint == "POST /v1/sessions":
 		s.do("DELETE /v1/resources/leader?all=true", "").want(200)
 	case endpoint == "DELETE /v1/resources/{kind}":

@@ -74,13 +74,21 @@ func (w *write) apply(stored *api.Resource) (_ *api.Resource, err error) {
 		r.Owner = *w.owner
 	}
 	if w.finalizers != nil {
-		r.Finalizers = *w.finalizers
+		r.Finalizers = w.applyFinalizers(r.Finalizers)
 	}
 	if r.Payload, err = w.applyJSON("value", r.Payload, w.value); err != nil {
 		return nil, err
 	}
 	r.Status, err = w.applyJSON("status", r.Status, w.status)
 	return &r, err
+}
+
+// applyFinalizers returns the new finalizers. A PUT that names no version cannot know which ones a controller has added.
+func (w *write) applyFinalizers(stored []string) []string {
+	if w.verb == verbPut && !w.namesVersion() && len(*w.finalizers) > 0 {
+		return kinds.AddFinalizers(stored, *w.finalizers)
+	}
+	return *w.finalizers
 }
 
 func (w *write) applyLabels(stored map[string]string) map[string]string {

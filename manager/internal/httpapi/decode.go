@@ -95,8 +95,8 @@ func (o object) elements(field string) (all []json.RawMessage, _ error) {
 	return all, nil
 }
 
-// decodeItem decodes the body of a PUT or a PATCH. It accepts what a GET has returned. It ignores meta, so that a copy of an item
-// gets neither its owner nor its finalizers.
+// decodeItem decodes the body of a PUT or a PATCH. It accepts what a GET has returned. It takes nothing from meta, so that a copy of
+// an item gets neither its owner nor its finalizers.
 func decodeItem(body []byte, w *write) error {
 	if err := jsonvalue.CheckEnclosing("body", body, 1); err != nil {
 		return err
@@ -149,8 +149,25 @@ func (w *write) decodeFields(o object) (err error) {
 	if err := w.decodeOwnership(o); err != nil {
 		return err
 	}
-	w.ttl, err = decodeTTL(o)
-	return err
+	if w.ttl, err = decodeTTL(o); err != nil {
+		return err
+	}
+	return w.dropIfCopy(o)
+}
+
+// dropIfCopy applies the rule for copies if a body is the answer for another item.
+func (w *write) dropIfCopy(o object) error {
+	meta, _ := decodeAnyObject(o["meta"]) // any other body is no answer
+	if original, _ := meta.text("item"); original == "" || strings.EqualFold(original, w.target.String()) {
+		return nil
+	}
+
+	w.status = nil
+	if w.sessionID() != "" {
+		return errkind.Field("session", "is set in a copy of another item, which would vanish with that session").
+			WithHint("leave out the field session; to join it on purpose, leave out meta")
+	}
+	return nil
 }
 
 // decodeReference returns the value for write.session or write.owner. An empty text comes from a variable that was not set, and must not

@@ -10,7 +10,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/model/kinds"
 	"holdfast/internal/scope"
 )
 
@@ -19,8 +18,6 @@ import (
 func fenceOf(id string, item *api.Resource) *holdfast.Precondition {
 	p := &holdfast.Precondition{Kind: resources, ID: id, SameIncarnation: true, Test: &holdfast.Precondition_Exists{Exists: true}}
 
-	// The client has named the item as its session, so the kind is enough. kinds.IsLeadership would miss a leadership whose value was
-	// replaced, and let its former holder pass.
 	if strings.EqualFold(item.GetKind(), scope.LeaderKind) {
 		p.Test = &holdfast.Precondition_Version{Version: item.Meta.CreatedVersion.Index}
 	}
@@ -46,25 +43,15 @@ func completeFences(ctx context.Context, given []*holdfast.Precondition, from so
 	return all, nil
 }
 
-// addFences adds the fences that a write implies. stored is its item, or nil.
-func (p *plan) addFences(ctx context.Context, owner int, stored *api.Resource, from source) error {
-	w := p.writes[owner]
-	add := func(fence *holdfast.Precondition) {
-		p.request.Preconditions, p.fenced = append(p.request.Preconditions, fence), append(p.fenced, owner)
-	}
-
-	// The version of a leader's item is its fence, which must not hold after a restore.
-	if w.namesVersion() && w.verb != verbDelete && kinds.EndsWithRestore(stored) {
-		add(fenceOf(stored.ID, nil))
-	}
-
+// addFence adds the fence that a write implies.
+func (p *plan) addFence(ctx context.Context, owner int, from source) error {
 	// The store checks a session only when an item joins it. A later write that names the session must not vanish with it either.
-	id := w.sessionID()
+	id := p.writes[owner].sessionID()
 	if id == "" || slices.ContainsFunc(p.request.Preconditions, func(fence *holdfast.Precondition) bool { return fence.ID == id }) {
 		return nil
 	}
 	item, err := from.session(ctx, id)
-	add(fenceOf(id, item))
+	p.request.Preconditions, p.fenced = append(p.request.Preconditions, fenceOf(id, item)), append(p.fenced, owner)
 	return err
 }
 
@@ -82,12 +69,9 @@ func (p *plan) explainFence(err error) error {
 	switch added := position - len(p.preconditions); {
 	case added >= 0 && added < len(p.fenced):
 		owner := p.fenced[added]
-		if id := p.writes[owner].sessionID(); id == p.request.Preconditions[position].ID {
-			ended := errEnded(id)
-			ended.Kind = errkind.Refused
-			return about(ended, p.writes[owner].target, strings.TrimPrefix(p.path(owner)+".session", "."))
-		}
-		return about(e.WithHint("wait until the item is gone, and create it again"), p.writes[owner].target, p.path(owner))
+		ended := errEnded(p.writes[owner].sessionID())
+		ended.Kind = errkind.Refused
+		return about(ended, p.writes[owner].target, strings.TrimPrefix(p.path(owner)+".session", "."))
 	case added < 0 && isFence(p.preconditions[position]):
 		ended := errEnded(p.preconditions[position].ID)
 		ended.Kind, ended.Field = errkind.OutOfSequence, e.Field

@@ -34,8 +34,9 @@ type item struct {
 	Meta    *meta             `json:"meta,omitempty"`
 }
 
-// meta has the fields of an item that writes ignore.
+// meta has the fields of an item that no write can set.
 type meta struct {
+	Item       string   `json:"item"` // KIND/NAME, by which a write tells a copy
 	Generation uint64   `json:"generation"`
 	Owner      string   `json:"owner,omitempty"`
 	Finalizers []string `json:"finalizers,omitempty"`
@@ -43,7 +44,10 @@ type meta struct {
 }
 
 func metaOf(r *api.Resource) *meta {
-	return &meta{Generation: r.Meta.Generation, Owner: r.Owner, Finalizers: r.Finalizers, DeletedAt: timeOf(r.DeletedAt)}
+	return &meta{
+		Item: kinds.QualifiedName(r.Kind, r.Annotations.Name), Generation: r.Meta.Generation,
+		Owner: r.Owner, Finalizers: r.Finalizers, DeletedAt: timeOf(r.DeletedAt),
+	}
 }
 
 // show returns a whole resource as the client gets it.
@@ -57,7 +61,7 @@ func show(r *api.Resource) item {
 func showKeys(r *api.Resource) item {
 	i := itemOf(r)
 	if kinds.IsDeleting(r) {
-		i.Meta = &meta{Generation: r.Meta.Generation, DeletedAt: timeOf(r.DeletedAt)}
+		i.Meta = metaOf(r)
 	}
 	return i
 }

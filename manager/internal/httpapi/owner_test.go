@@ -1,27 +1,19 @@
 package httpapi_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"holdfast/manager"
-	"holdfast/test/testcluster"
 )
 
 const house = widgets + "/house"
 
-// startWithHouse returns a manager that has the newest format, and the item house.
+// startWithHouse returns a manager that has the item house.
 func startWithHouse(t *testing.T) *front {
 	f := start(t, manager.Config{})
-	testcluster.Wait(t, "the newest format", func(context.Context) error {
-		if a := f.do("PUT "+house, `{"value": 1}`); !strings.Contains(a.body, `"meta":{"generation":1}`) {
-			return errors.New(a.body)
-		}
-		return nil
-	})
+	f.do("PUT "+house, `{"value": 1}`).want(201, `"meta":{"item":"widget/house","generation":1}`)
 	return f
 }
 
@@ -30,7 +22,7 @@ func TestMeta(t *testing.T) {
 	f := startWithHouse(t)
 
 	const meta = `"owner":"widget/house","finalizers":["cloud"]}`
-	made := f.do("PUT "+door, `{"value": 1, "owner": "widget/house", "finalizers": ["cloud"]}`).want(201, `"meta":{"generation":1,`+meta)
+	made := f.do("PUT "+door, `{"value": 1, "owner": "widget/house", "finalizers": ["cloud"]}`).want(201, `"generation":1,`+meta)
 	f.do("PUT "+door, made.body).want(200, made.body)
 	f.do("GET "+door, made.body).want(200, made.body)
 	f.do("PATCH "+door, `{"status": 1, "meta": {"owner": null}}`).want(200, `"generation":1,`+meta)
@@ -39,10 +31,10 @@ func TestMeta(t *testing.T) {
 	f.do("GET /v1/history/widget/door", "").want(200, meta)
 
 	// A copy gets neither the owner nor the finalizers.
-	f.do("PUT "+widgets+"/copy", `{"value": 1, "meta": {"generation": 9, `+meta+`}`).want(201, `"meta":{"generation":1}`)
+	f.do("PUT "+widgets+"/copy", `{"value": 1, "meta": {"generation": 9, `+meta+`}`).want(201, `"generation":1}`)
 	f.do("POST /v1/transactions", `{"writes": [{"op": "put", "kind": "widget", "name": "copy", "value": 1, "meta": {`+meta+`}]}`).
 		want(200, "!meta")
-	f.do("GET "+widgets+"/copy", "").want(200, `"meta":{"generation":1}`)
+	f.do("GET "+widgets+"/copy", "").want(200, `"generation":1}`)
 
 	f.do("PATCH "+door, `{"owner": null}`).want(200, "!owner", "cloud")
 	f.do("PUT "+door, `{"value": 2, "finalizers": []}`).want(200, "!finalizers")

@@ -126,7 +126,7 @@ func (q *request) plan(ctx context.Context, t *transaction, from source) (*plan,
 				p.add(i, creating(&api.Extension{Annotations: api.Annotations{Name: w.kind}}))
 			}
 		}
-		if err := p.addFences(ctx, i, stored, from); err != nil {
+		if err := p.addFence(ctx, i, from); err != nil {
 			return nil, err
 		}
 		p.addWrite(i, stored, next)

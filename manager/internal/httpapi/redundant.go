@@ -12,6 +12,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/rpc/wire"
 )
 
 // Reads and renewals need no body, but clients send what they have at hand, such as the item. This file accepts a body that only repeats
@@ -88,8 +89,9 @@ func (b *renewalBody) isEarlierCopy(stored *api.Resource) bool {
 }
 
 // accept fails unless the condition holds, and the body asks for no change. It drops the version and the status of an earlier copy.
-func (b *renewalBody) accept(stored *api.Resource) error {
-	if b.isEarlierCopy(stored) {
+func (b *renewalBody) accept(stored *api.Resource, incarnation uint64) error {
+	hasEnded := kinds.MayBeFence(stored) && wire.IsInherited(b.version, incarnation)
+	if b.isEarlierCopy(stored) && !hasEnded {
 		b.version = 0
 		delete(b.object, "status")
 	}

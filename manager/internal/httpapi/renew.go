@@ -32,12 +32,12 @@ func (s *Server) renew(ctx context.Context, q *request) error {
 	}
 
 	stored := found.Object.GetResource()
-	if err := s.compare(ctx, body.object, func() error { return body.accept(stored) }); err != nil {
+	if err := s.compare(ctx, body.object, func() error { return body.accept(stored, s.client.Incarnation()) }); err != nil {
 		return err
 	}
 
 	r := &holdfast.RenewRequest{ID: stored.ID}
-	if body.namesVersion() {
+	if body.namesVersion() || kinds.MayBeFence(stored) { // after a restore, the ID of such an item is not enough
 		r = renewalOf(stored)
 	}
 	renewed, err := s.client.Expiry().Renew(ctx, r)

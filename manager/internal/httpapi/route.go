@@ -30,6 +30,7 @@ func routes() []route {
 		item    = "/v1/resources/{kind}/{name}"
 		session = "/v1/sessions/{id}"
 		schema  = "/v1/schemas/{kind}"
+		index   = "/v1/indexes/{kind}/{name}"
 	)
 	return []route{
 		{method: http.MethodGet, path: item, handle: (*Server).get, parameters: []string{"revision"}},
@@ -58,6 +59,9 @@ func routes() []route {
 		{method: http.MethodGet, path: schema, handle: (*Server).getSchema},
 		{method: http.MethodPut, path: schema, handle: (*Server).setSchema, readsBody: true, parameters: []string{"force"}},
 		{method: http.MethodDelete, path: schema, handle: (*Server).removeSchema},
+		{method: http.MethodGet, path: "/v1/indexes/{kind}", handle: (*Server).listIndexes},
+		{method: http.MethodPut, path: index, handle: (*Server).addIndex, readsBody: true},
+		{method: http.MethodDelete, path: index, handle: (*Server).removeIndex},
 		{method: http.MethodGet, path: "/v1/openapi.json", handle: (*Server).describe},
 	}
 }

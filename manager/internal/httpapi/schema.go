@@ -62,7 +62,16 @@ func (s *Server) removeSchema(ctx context.Context, q *request) error {
 	return s.storeSchema(ctx, q, nil)
 }
 
-func (s *Server) storeSchema(ctx context.Context, q *request, schema *api.Schema) (err error) {
+func (s *Server) storeSchema(ctx context.Context, q *request, schema *api.Schema) error {
+	return s.changeKind(ctx, q, schema.GetJSON(), func(ctx context.Context) (*api.Extension, error) {
+		return s.client.SetSchema(ctx, q.target.kind, schema)
+	})
+}
+
+// changeKind changes the extension of a kind. content is what the body of the request asks for.
+func (s *Server) changeKind(
+	ctx context.Context, q *request, content string, change func(context.Context) (*api.Extension, error),
+) (err error) {
 	if err := checkKind(q.target.kind); err != nil {
 		return err
 	}
@@ -70,11 +79,11 @@ func (s *Server) storeSchema(ctx context.Context, q *request, schema *api.Schema
 		return err
 	}
 
-	// A late retry must not bring back a schema that somebody has replaced since.
-	ctx = withKeyFor(ctx, q.line()+schema.GetJSON())
+	// A late retry must not bring back a setting that somebody has replaced since.
+	ctx = withKeyFor(ctx, q.line()+content)
 	revision, err := s.doneAt(ctx)
 	if err == nil && revision == 0 {
-		_, err = s.client.SetSchema(ctx, q.target.kind, schema)
+		_, err = change(ctx)
 		revision = s.client.Revision()
 	}
 	if err != nil {

@@ -58,7 +58,7 @@ func TestSessions(t *testing.T) {
 	f.do("POST /v1/transactions", fenced("")).want(400)
 }
 
-func TestCopiesJoinTheSession(t *testing.T) {
+func TestCopiesDoNotJoinTheSession(t *testing.T) {
 	t.Parallel()
 	f := start(t, manager.Config{})
 	session := f.do("POST /v1/sessions", `{"ttl": "1h"}`).want(201).id()
@@ -73,7 +73,7 @@ func TestCopiesJoinTheSession(t *testing.T) {
 	}
 
 	const archive = "/v1/resources/archive"
-	f.do("PUT "+archive+"/joined", string(must(json.Marshal(copied)))).want(201, session)
+	f.do("PUT "+archive+"/joined", string(must(json.Marshal(copied)))).want(400, "leave out the field session")
 	delete(copied, "session")
 	f.do("PUT "+archive+"/kept", string(must(json.Marshal(copied)))).want(201, "!session")
 

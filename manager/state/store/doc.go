@@ -46,6 +46,7 @@
 //   - requests: the table of the outcomes of recent writes; retry.go decides with it
 //   - usage: the size of resources, and the arithmetic of quotas
 //   - timeleft: the remaining times to live
+//   - labelindex: the indexes of the labels that kinds of resources declare
 //   - tallies: counts of objects by class
 //   - batch: the next records, keys and usage after a log entry
 //   - pipeline: the transactions that are not committed yet, and HEAD

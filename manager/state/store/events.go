@@ -33,6 +33,8 @@ type watching struct {
 // publish makes a copy of next the root, and publishes the new revisions. The caller may go on to change next.
 func (s *MemoryStore) publish(next *root, entries ...*changelog.Entry) {
 	published := *next
+	published.followLabels(entries)
+
 	s.events.mu.Lock()
 	defer s.events.mu.Unlock()
 	s.root.Store(&published)

@@ -195,6 +195,11 @@ func (t *AnyTable) Narrowest(tx ReadTx, by By) By {
 	return And(sorted...)
 }
 
+// Candidates estimates how many objects the narrowest search for a selector reads. The selector must have passed Check.
+func (t *AnyTable) Candidates(tx ReadTx, by By) int {
+	return t.candidates(tx.view().root, t.Narrowest(tx, by).operands()[0])
+}
+
 // operands returns the selectors that must all match, with those of nested Ands.
 func (b By) operands() (all []By) {
 	if b.op != opAnd {

@@ -46,6 +46,9 @@ func (tx *Tx) PrecedeUpgrade() { tx.request.PrecedesUpgrade = true }
 // CallerIsUndeclared reports whether the caller has declared no cluster format, and so may not know all of Holdfast's fields.
 func (tx *Tx) CallerIsUndeclared() bool { return tx.request.IsUndeclared }
 
+// CallerIsBehind reports whether the caller may not know the fields of the newest cluster format.
+func (tx *Tx) CallerIsBehind() bool { return tx.request.IsBehind }
+
 // CallerIsSwarmKit reports whether the caller can express none of the fields that Holdfast has added to SwarmKit's messages.
 func (tx *Tx) CallerIsSwarmKit() bool { return tx.request.FromSwarmKit }
 

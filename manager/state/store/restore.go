@@ -13,6 +13,7 @@ import (
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/labelindex"
 	"holdfast/manager/state/store/internal/records"
 	"holdfast/manager/state/store/internal/requests"
 	"holdfast/manager/state/store/internal/tallies"
@@ -73,7 +74,7 @@ func (s *MemoryStore) load(r state.SectionReader) (*root, error) {
 	if err != nil {
 		return nil, err
 	}
-	next := &root{db: db, keys: indexes.New(len(tables)), versions: versions.New(), tallies: &tallies.Cache{}}
+	next := &root{db: db, keys: indexes.New(len(tables)), versions: versions.New(), tallies: &tallies.Cache{}, labels: &labelindex.Cache{}}
 	l := &loader{store: s, next: next, requests: map[string]uint64{}}
 	l.txn, l.objects, l.last = db.Txn(true), map[*AnyTable]*records.Filler{}, map[*AnyTable]string{}
 	for _, t := range tables {

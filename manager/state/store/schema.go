@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/schema"
+	"holdfast/manager/state/store/internal/labelindex"
 )
 
 // Checks against a schema are too slow for the write lock. So a transaction only asks for them. Update then takes its changes back, makes
@@ -27,8 +28,12 @@ const maxCheckRounds = 10
 type checks struct {
 	values  map[valueCheck]error
 	surveys map[surveyKey]*survey
-	todo    []func(context.Context, *MemoryStore)
-	rounds  int
+
+	duplicates map[labelindex.Label]duplicates
+	releases   []func() // of indexes of labels
+
+	todo   []func(context.Context, *MemoryStore)
+	rounds int
 }
 
 type valueCheck struct{ schema, value string }
@@ -37,7 +42,7 @@ type valueCheck struct{ schema, value string }
 func (c *checks) run(ctx context.Context, s *MemoryStore) error {
 	c.rounds++
 	if c.rounds > maxCheckRounds {
-		return errkind.New(errkind.OutOfSequence, "the resources change too fast to check them against the schema").
+		return errkind.New(errkind.OutOfSequence, "the resources change too fast to check them").
 			WithHint("try again when there are fewer writes")
 	}
 	for _, check := range c.todo {

@@ -5,11 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/rpc/wire"
+	"holdfast/internal/scope"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
+	"holdfast/manager/state/store/internal/labelindex"
 	"holdfast/manager/state/store/internal/requests"
 	"holdfast/manager/state/store/internal/tallies"
 	"holdfast/manager/state/store/internal/timeleft"
@@ -91,7 +94,7 @@ func (s *MemoryStore) Fork(o Options) (*MemoryStore, error) {
 		return nil, err
 	}
 	next := *s.root.Load()
-	next.tallies = &tallies.Cache{}
+	next.tallies, next.labels = &tallies.Cache{}, &labelindex.Cache{}
 	next.log.Detach()
 	next.requests.Detach()
 	fork.root.Store(&next)
@@ -118,8 +121,18 @@ func NextIncarnation(now time.Time, newest uint64) uint64 {
 // Refound returns the present state as the beginning of a new incarnation of the cluster, which has one member. The incarnation comes
 // from NextIncarnation, and is also the first revision. The given objects replace the stored ones, and keep their versions. The change log
 // and the requests are gone, since they refer to earlier revisions; the versions of specs stay. The other members can never come back.
+//
+// The items of leaderships and sessions get a new version, since their holders may have been deposed in the time that is lost.
 func (s *MemoryStore) Refound(incarnation uint64, member holdfast.Peer, objects ...state.Object) (_ state.Image, err error) {
 	next := s.root.Load().refounded(member, incarnation, incarnation)
+	objects = slices.Clone(objects)
+	fences := Or(ByField(kinds.FieldResourceKind, scope.LeaderKind), ByField(kinds.FieldResourceKind, scope.SessionKind))
+	for o := range Resources.find(s.Root(), fences) {
+		r := as[*api.Resource](o).Copy()
+		r.Meta.Version.Index = incarnation
+		objects = append(objects, r)
+	}
+
 	b := next.newBatch(len(objects))
 	for _, o := range objects {
 		t, version := TableOf(KindOf(o).Number), o.GetMeta().Version.Index
@@ -175,13 +188,13 @@ func (t *AnyTable) IsInherited(tx *Tx, id string) bool {
 	return o != nil && tx.Inherited(o.GetMeta().CreatedVersion.Index)
 }
 
-// HasEnded reports whether an object is the item of a session or a leadership that a restore has ended. The item stays until it expires,
-// but nobody can renew it, join it, or use it as a fence.
+// HasEnded reports whether an object may be the item of a session or a leadership that a restore has ended. The item stays until it
+// expires, but its ID alone no longer serves to renew it, to join it, or as a fence.
 func (t *AnyTable) HasEnded(tx *Tx, id string) bool {
 	if wasNeverRefounded := !tx.Inherited(0); wasNeverRefounded || t != Resources.AnyTable {
 		return false
 	}
 
 	r := Resources.Get(tx, id)
-	return kinds.EndsWithRestore(r) && tx.Inherited(r.Meta.CreatedVersion.Index)
+	return kinds.MayBeFence(r) && tx.Inherited(r.Meta.CreatedVersion.Index)
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/manager/state/store/internal/indexes"
+	"holdfast/manager/state/store/internal/labelindex"
 	"holdfast/manager/state/store/internal/pipeline"
 	"holdfast/manager/state/store/internal/records"
 	"holdfast/manager/state/store/internal/requests"
@@ -161,6 +162,7 @@ type root struct {
 	usage       usage.Usage
 	timesLeft   timeleft.Records
 	tallies     *tallies.Cache
+	labels      *labelindex.Cache
 	requests    requests.Table
 	peers       []holdfast.Peer
 	removed     []uint64
@@ -178,6 +180,7 @@ func New(o Options) (*MemoryStore, error) {
 	s.queue.Init(o.MaxPending, o.MaxPendingBytes, o.MaxEntryBytes)
 	s.root.Store(&root{
 		db: db, keys: indexes.New(len(tables)), versions: versions.New(), incarnation: 1, format: 1, tallies: &tallies.Cache{},
+		labels: &labelindex.Cache{},
 	})
 	return s, nil
 }

@@ -33,6 +33,7 @@ func (s *MemoryStore) Update(ctx context.Context, fn func(*Tx) error) (Result, e
 	}
 
 	var slow checks
+	defer slow.end(s)
 	for began := s.measured(); ; {
 		r, err := s.runOnHead(ctx, fn, &slow)
 		if err != nil {
@@ -169,6 +170,9 @@ func (s *MemoryStore) begin(root *root, req state.Request, slow *checks) *Tx {
 func (s *MemoryStore) transact(tx *Tx, fn func(*Tx) error) (*pipeline.Pending, error) {
 	before := Clusters.Get(tx, s.opts.ClusterID)
 	err := fn(tx)
+	if err == nil {
+		err = tx.CheckLabels()
+	}
 	changelist := tx.changelist()
 
 	// The check also comes after an error, with which dry runs end, and changes that go to other managers.

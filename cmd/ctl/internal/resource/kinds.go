@@ -67,12 +67,6 @@ func summarizeKinds(ctx context.Context, c *client.Client) ([]kindSummary, error
 
 func kindsView() cli.View[kindSummary] {
 	name := func(k kindSummary) string { return k.Kind }
-	hasSchema := func(k kindSummary) string {
-		if k.HasSchema {
-			return "yes"
-		}
-		return "no"
-	}
 	maxVersions := func(k kindSummary) string {
 		if k.MaxVersions == 0 {
 			return "default"
@@ -85,8 +79,15 @@ func kindsView() cli.View[kindSummary] {
 		Columns: []cli.Column[kindSummary]{
 			{Title: "KIND", Value: name, Fit: cli.Fit{Whole: true}},
 			{Title: "RESOURCES", Value: func(k kindSummary) string { return strconv.FormatUint(k.Resources, 10) }},
-			{Title: "SCHEMA", Value: hasSchema},
+			{Title: "SCHEMA", Value: func(k kindSummary) string { return yesOrNo(k.HasSchema) }},
 			{Title: "MAX VERSIONS", Value: maxVersions},
 		},
 	}
+}
+
+func yesOrNo(is bool) string {
+	if is {
+		return "yes"
+	}
+	return "no"
 }

@@ -16,7 +16,7 @@ func New(env *command.Env) *cobra.Command {
 	k := kinds.Resource()
 	cmd := usage.Group("resource", "Manage resources",
 		newLs(env), newKinds(env), newGet(env), verbs.NewInspect(env, k), newWait(env),
-		newApply(env), newEdit(env), newPatch(env), newRm(env), newRelease(env), newSchema(env), newMaxVersions(env),
+		newApply(env), newEdit(env), newPatch(env), newRm(env), newRelease(env), newSchema(env), newIndex(env), newMaxVersions(env),
 		past.NewHistory(env, k), past.NewDiff(env, k), past.NewRestore(env, k, past.AfterRestore{}),
 	)
 	cmd.Long = `Manage resources, which are objects of user-defined kinds.

@@ -59,7 +59,7 @@ func layout() commandline.Layout {
 		},
 		"ctl resource": {
 			{Title: "Read", Commands: []string{"get", "inspect", "kinds", "ls", "wait"}},
-			{Title: "Change", Commands: []string{"apply", "edit", "patch", "release", "rm", "schema", "max-versions"}},
+			{Title: "Change", Commands: []string{"apply", "edit", "patch", "release", "rm", "schema", "index", "max-versions"}},
 			{Title: "Look back", Commands: []string{"diff", "history", "restore"}},
 		},
 		"ctl cluster": {

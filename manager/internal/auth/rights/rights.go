@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/scope"
 	"holdfast/manager/call"
+	"holdfast/manager/state"
 )
 
 // Rights are those of a caller with a scoped certificate. A nil *Rights stands for any other caller, and refuses nothing.
@@ -30,6 +31,9 @@ type Rights struct {
 
 // Of returns the rights of a handler's caller.
 func Of(ctx context.Context) *Rights { return of(call.CallerFrom(ctx)) }
+
+// CallerSees is Rights.Sees for a caller.
+func CallerSees(c call.Caller, o state.Object) bool { return of(c).Sees(o) }
 
 func of(c call.Caller) *Rights {
 	s := c.Scope()

@@ -83,6 +83,9 @@ func (r *Rights) CheckWrite(o state.Object) error {
 		if o.Schema != nil && !r.covers(o.Annotations.Name, "", true) { // it would also bind the resources of others
 			return r.lacks("set the schema of the whole kind %.100s", o.Annotations.Name)
 		}
+		if len(o.IndexedLabels) > 0 && !r.covers(o.Annotations.Name, "", true) {
+			return r.lacks("index the labels of the whole kind %.100s", o.Annotations.Name)
+		}
 		if o.MaxVersions > 0 && !r.covers(o.Annotations.Name, "", true) {
 			return r.lacks("limit the versions of the whole kind %.100s", o.Annotations.Name)
 		}

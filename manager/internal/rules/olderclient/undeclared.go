@@ -120,6 +120,9 @@ func KeptExtensionFields(tx *store.Tx, stored, sent *api.Extension) *api.Extensi
 	if tx.CallerIsUndeclared() {
 		kept.MaxVersions, kept.Schema = stored.MaxVersions, cmp.Or(sent.Schema, stored.Schema)
 	}
+	if tx.CallerIsBehind() && len(sent.IndexedLabels) == 0 {
+		kept.IndexedLabels = stored.IndexedLabels
+	}
 	return &kept
 }
 

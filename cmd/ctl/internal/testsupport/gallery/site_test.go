@@ -170,7 +170,7 @@ func (s site) look() {
 		"service why api", "service why search", "service why worker", "service why nowhere", "service why blog", "service why report",
 		"service why backup", "service why --ask-engine search", "service why -o json api",
 		"service ps api", "service ps monitoring_node-exporter", "task ls --service shop_web -f desired-state=running",
-		"service runs report", "service home shop_db", "service rebalance --dry-run shop_web",
+		"service runs report", "service home shop_db", "local-volume ls", "service rebalance --dry-run shop_web",
 		"service logs blog.1", "stack logs shop", "service top blog", "task top blog.1", "service stats blog", "task stats blog.1",
 		"service exec blog hostname", "task exec blog.1 hostname",
 	)
@@ -239,8 +239,10 @@ func (s site) store() {
 	s.write("schema2.json", `{"required": ["color"], "properties": {"size": {"type": "integer"}}}`)
 	s.change(0,
 		"resource apply -f $DIR/widgets.yml", "resource max-versions widget 10",
+		"resource index add --unique widget serial", "resource index add widget tier", "resource index rm widget tier",
 		"resource schema set widget $DIR/schema1.json", "resource schema set widget $DIR/schema2.json",
 	)
+	s.read(0, "resource index ls widget")
 
 	interrupt := s.meanwhile("watch widget")
 	s.write("widgets.yml", fmt.Sprintf(widgets, "green"))
@@ -309,6 +311,9 @@ func (s site) remove() {
 		"volume rm --force archive", "node rm --force host10",
 		"network restore backend", "secret restore api-key", "config restore api.conf", "volume restore archive", "service restore mail",
 	)
+	s.read(0, "local-volume inspect shop_data", "local-volume history shop_data")
+	s.read(1, "local-volume diff shop_data --from 1h")
+	s.change(0, "local-volume rm shop_data")
 
 	s.say("The manager on host2 is lost too.")
 	s.cluster.Manager.LoseManager("host2")
