@@ -145,7 +145,10 @@ func (s *services) leadUntilUpgraded(ctx context.Context) error {
 
 func (s *services) upgradeTask() leader.Task {
 	m := s.member
-	return &upgrade.Task{Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger}
+	m.KeepsLeadership.Store(false) // each term finds that out anew
+	return &upgrade.Task{
+		Raft: m.Node, Store: m.Store, ClusterID: m.ClusterID, Reads: m.FormatOf, Logger: m.Logger, KeepsLeadership: &m.KeepsLeadership,
+	}
 }
 
 // describeMigration returns the state of a hand-back, and the manager engines that should take a feed and do not.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -96,5 +97,6 @@ func (c *cluster) lead(s leader.Members, length time.Duration) {
 
 	logger := slog.New(slog.DiscardHandler)
 	reads := func(raftID uint64) uint32 { return c.peers[raftID-2].reads }
-	leader.Run(ctx, c, logger, &upgrade.Task{Raft: c, Store: s, ClusterID: "c", Reads: reads, Logger: logger})
+	task := &upgrade.Task{Raft: c, Store: s, ClusterID: "c", Reads: reads, Logger: logger, KeepsLeadership: new(atomic.Bool)}
+	leader.Run(ctx, c, logger, task)
 }

@@ -11,7 +11,7 @@ import (
 func IsAwaited(c *api.Cluster) bool { return c != nil && c.Format < clusterformat.Oldest }
 
 // Admit refuses the changes of a transaction while a cluster awaits its upgrade. It lets the release of a hold pass, and transactions that
-// have called store.Tx.PrecedeUpgrade. c may be nil. mayHandOver is set unless all other members are known to be upgraded.
+// have called store.Tx.PrecedeUpgrade. c may be nil. mayHandOver is the opposite of Task.KeepsLeadership.
 func Admit(c *api.Cluster, r state.Request, changes []state.Change, mayHandOver bool) error {
 	if !IsAwaited(c) || r.PrecedesUpgrade || releasesHold(changes) {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"holdfast/api"
@@ -32,6 +33,8 @@ type Task struct {
 	// Reads returns the newest format that a peer can read, or 0 if the peer has not reported it yet.
 	Reads  func(raftID uint64) uint32
 	Logger *slog.Logger
+	// KeepsLeadership is set by the task while the cluster awaits its upgrade, and no member of an earlier release can lead instead.
+	KeepsLeadership *atomic.Bool
 
 	began       time.Time // the first run
 	hasRecorded bool      // recordVolumes has succeeded in this term
@@ -83,6 +86,7 @@ func (t *Task) migrateOrHandOver(ctx context.Context, c *api.Cluster, others mem
 		return left, nil
 	}
 
+	t.KeepsLeadership.Store(others.earlierVoter == nil)
 	switch {
 	case mayMigrate:
 		return 0, t.raise(ctx, c, clusterformat.Oldest)

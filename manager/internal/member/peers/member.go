@@ -83,6 +83,9 @@ type Member struct {
 	Health    Health
 	Clocks    *clocks.Watch
 
+	// KeepsLeadership is that of upgrade.Task.
+	KeepsLeadership atomic.Bool
+
 	dir    string        // of the log
 	moved  chan struct{} // has a value if the address has changed
 	hashes hashComparison
@@ -136,9 +139,7 @@ func Open(self *Self, dir storage.Dir, maxPending int, counts *metrics.Metrics) 
 // admitRequest is the value for store.Options.AdmitRequest.
 func (m *Member) admitRequest(r state.Request, changes []state.Change) error {
 	if m.Store.ClusterFormat() < store.Format { // this spares each write of an upgraded cluster a lookup
-		mayBeEarlier := func(p holdfast.Peer) bool { return p.RaftID != m.RaftID && m.FormatOf(p.RaftID) < store.Format }
-		mayHandOver := slices.ContainsFunc(m.Store.Applied().Peers, mayBeEarlier)
-		if err := upgrade.Admit(store.ClusterOf(m.Store.Root()), r, changes, mayHandOver); err != nil {
+		if err := upgrade.Admit(store.ClusterOf(m.Store.Root()), r, changes, !m.KeepsLeadership.Load()); err != nil {
 			return err
 		}
 	}
