@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
@@ -56,15 +57,23 @@ func passHomes(
 }
 
 // inheritData gives a new node the homes of a former one, as far as its engine has their volumes, and asks about the others. It reports
-// whether slots are left whose home is the former node.
-func inheritData(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node, yes bool) (areLeft bool, _ error) {
+// whether slots are left whose home is the former node. local is the new node's engine if it runs on this machine, and otherwise nil.
+func inheritData(
+	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node, yes bool,
+) (areLeft bool, _ error) {
 	data, err := dataOn(ctx, c, former.ID)
 	if err != nil || len(data.Staying)+len(data.Volumes) == 0 {
 		return false, err
 	}
 
 	r := &holdfast.PassHomesRequest{FromNodeID: former.ID, ToNodeID: next.ID}
-	if r.Volumes, err = findVolumes(ctx, env, c, next, data); err != nil {
+	if local != nil { // this needs no image for the relay, and no label that names the engine's socket
+		r.Volumes, err = local.Volumes(ctx)
+		r.Volumes = slices.DeleteFunc(r.Volumes, func(name string) bool { return !slices.Contains(data.Volumes, name) })
+	} else {
+		r.Volumes, err = findVolumes(ctx, env, c, next, data)
+	}
+	if err != nil {
 		env.Notef("warning: cannot ask the new node for its volumes: %v", err)
 	}
 	data, err = passHomes(ctx, env, c, r)

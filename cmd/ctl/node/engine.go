@@ -95,7 +95,7 @@ func runJoinEngine(ctx context.Context, env *command.Env, c *client.Client, host
 	if err != nil {
 		return err
 	}
-	return command.PrintDone(env, kinds.Node(), succeedFormerNodes(ctx, env, c, n), "The engine has joined the cluster as %s.")
+	return command.PrintDone(env, kinds.Node(), succeedFormerNodes(ctx, env, c, e, n), "The engine has joined the cluster as %s.")
 }
 
 // untilManager waits until an engine's socket serves the swarm.

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
@@ -20,7 +21,7 @@ import (
 
 // succeedFormerNodes replaces the nodes that an engine has left behind with its present node, and returns that node. The engine has joined
 // whatever happens here, so errors are only warnings.
-func succeedFormerNodes(ctx context.Context, env *command.Env, c *client.Client, n *api.Node) *api.Node {
+func succeedFormerNodes(ctx context.Context, env *command.Env, c *client.Client, e *engine.Engine, n *api.Node) *api.Node {
 	earlier, err := earlierNamesakes(ctx, c, n)
 	if err != nil {
 		env.Notef("warning: cannot look for a former node of this engine: %v", err)
@@ -34,7 +35,7 @@ func succeedFormerNodes(ctx context.Context, env *command.Env, c *client.Client,
 			}
 			continue
 		}
-		if next, err := succeed(ctx, env, c, former, n); err != nil {
+		if next, err := succeed(ctx, env, c, e, former, n); err != nil {
 			env.Notef("warning: a node with this hostname and address is kept: %v; if it was this engine's, run: %s", err, byHand)
 		} else {
 			n = next
@@ -60,7 +61,7 @@ func sameAddress(a, b *api.Node) bool {
 }
 
 // succeed replaces one former node, and returns the new node.
-func succeed(ctx context.Context, env *command.Env, c *client.Client, former, n *api.Node) (*api.Node, error) {
+func succeed(ctx context.Context, env *command.Env, c *client.Client, e *engine.Engine, former, n *api.Node) (*api.Node, error) {
 	if isReady(former) {
 		env.Notef("waiting until the engine's former node %s is down", former.ID)
 	}
@@ -69,11 +70,8 @@ func succeed(ctx context.Context, env *command.Env, c *client.Client, former, n 
 		return nil, err
 	}
 	env.Notef("the engine's new node replaces its former node %s", former.ID)
-	if n, err = replace(ctx, env, c, former, n, false); err != nil {
-		return nil, err
-	}
-	notePinned(ctx, env, c, former.ID, n.ID)
-	return n, nil
+	defer notePinned(ctx, env, c, former.ID, n.ID)
+	return replace(ctx, env, c, e, former, n, false)
 }
 
 // untilDown waits until a node is down, and returns it. An engine leaves without notice, so its node stays ready for three heartbeats.

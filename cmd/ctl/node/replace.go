@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 )
@@ -44,7 +45,7 @@ If both nodes have a label, the value of the new node is kept.`,
 				env.Notef("the engine's former node is already gone, so nothing was changed")
 				return command.PrintChanged(env, kinds.Node(), pair[0])
 			}
-			n, err := replace(ctx, env, c, pair[0], pair[1], yes)
+			n, err := replace(ctx, env, c, nil, pair[0], pair[1], yes)
 			if err != nil {
 				return err
 			}
@@ -91,8 +92,10 @@ func hasReplaced(ctx context.Context, c *client.Client, n *api.Node) bool {
 	return isReady(n) && err == nil && len(earlier) > 0
 }
 
-// replace copies the labels first, so that the command can be repeated if it is interrupted.
-func replace(ctx context.Context, env *command.Env, c *client.Client, former, next *api.Node, yes bool) (*api.Node, error) {
+// replace copies the labels first, so that the command can be repeated if it is interrupted. local is as for inheritData.
+func replace(
+	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node, yes bool,
+) (*api.Node, error) {
 	switch {
 	case !kinds.IsWorker(former) || !kinds.IsWorker(next):
 		return nil, errkind.New(errkind.Refused, "both nodes must be Docker Engines").
@@ -112,12 +115,12 @@ func replace(ctx context.Context, env *command.Env, c *client.Client, former, ne
 		return nil, err
 	}
 
-	areLeft, err := inheritData(ctx, env, c, former, n, yes)
+	areLeft, err := inheritData(ctx, env, c, local, former, n, yes)
 	switch {
 	case err != nil:
 	case areLeft:
 		err = errkind.New(errkind.Refused, "is kept, because these tasks wait for it").On("node", former.ID).
-			WithHint("copy their data and repeat this command, or start them in any case: ctl node replace --yes %s %s", former.ID, n.ID)
+			WithHint("copy their data, and then start them there: ctl node replace --yes %s %s", former.ID, n.ID)
 	case isReady(former):
 		env.Notef("the former node is kept, because it is still ready; once its engine has left: ctl node rm %s", former.ID)
 	default:

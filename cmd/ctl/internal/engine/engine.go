@@ -89,6 +89,16 @@ func (e *Engine) Leave(ctx context.Context) error {
 	return e.call(ctx, http.MethodPost, "/swarm/leave?force=true", nil, nil) // a manager engine has no vote that could be missed
 }
 
+// Volumes returns the names of the engine's volumes.
+func (e *Engine) Volumes(ctx context.Context) (names []string, _ error) {
+	var reply struct{ Volumes []struct{ Name string } }
+	err := e.call(ctx, http.MethodGet, "/volumes", nil, &reply)
+	for _, v := range reply.Volumes {
+		names = append(names, v.Name)
+	}
+	return names, err
+}
+
 // Port returns a port for an engine to listen on that no manager has: engines and managerd have the same default.
 func Port(managers []string) uint16 {
 	port := uint16(defaultPort)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,6 +56,15 @@ func serve(t *testing.T, h http.HandlerFunc) *engine.Engine {
 func answer(t *testing.T, w http.ResponseWriter, text string) {
 	if _, err := io.WriteString(w, text); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestVolumes(t *testing.T) {
+	e := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		answer(t, w, `{"Volumes":[{"Name":"data"},{"Name":"logs"}]}`)
+	})
+	if names, err := e.Volumes(t.Context()); err != nil || !slices.Equal(names, []string{"data", "logs"}) {
+		t.Errorf("got %v, %v", names, err)
 	}
 }
 
