@@ -38,6 +38,7 @@ func TestUpdateItemAndSetStatus(t *testing.T) {
 	wantError(t, err, errkind.NotFound, "widget a")
 	_, err = f.SetStatus(f.ctx, read)
 	wantError(t, err, errkind.NotFound, "widget a")
+	wantError(t, f.DeleteItem(f.ctx, typed.Item[widget]{Name: "a"}), errkind.Invalid, "was not read")
 }
 
 func TestStatusThatDoesNotFitIsReplaced(t *testing.T) {

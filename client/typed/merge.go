@@ -150,6 +150,7 @@ func (m *merger) mergeTrees(stored, before, after any) any {
 		return after
 	}
 	was, _ := before.(map[string]any) // an empty object may have been omitted
+	m.atStake = cmp.Or(m.atStake, movedAndChanged(into, was, now))
 	for _, key := range slices.Sorted(maps.Keys(was)) {
 		if _, isKept := now[key]; isKept {
 			continue

@@ -56,3 +56,24 @@ func (m *moves) atStake() (key string) {
 	}
 	return key
 }
+
+// movedAndChanged returns an unknown key of a member of an object, if that member may have moved to another key, and changed on the way.
+// The sign of that is a field that it had alone, and that a changed or new member has now instead.
+func movedAndChanged(stored, before, after map[string]any) (key string) {
+	holders := map[string][]string{}
+	for name, member := range before {
+		for _, field := range fieldsOf(member) {
+			holders[field] = append(holders[field], name)
+		}
+	}
+
+	for name, member := range after {
+		for _, field := range fieldsOf(member) {
+			from := holders[field]
+			if len(from) == 1 && from[0] != name && !slices.Contains(fieldsOf(after[from[0]]), field) {
+				key = max(key, unknownKey(stored[storedKey(from[0], stored, before, nil)], before[from[0]]))
+			}
+		}
+	}
+	return key
+}

@@ -107,10 +107,12 @@ func TestUpdateDoesNotMoveAnObjectAwayFromItsFields(t *testing.T) {
 	}
 	const value = `{"First":[{"a":1,"x":7}],"Named":{"k":{"a":2,"x":8},"l":{"a":3,"x":9}}}`
 	for name, move := range map[string]func(*places){
-		"to another array": func(p *places) { p.First, p.Second = nil, p.First },
-		"to another key":   func(p *places) { p.Named["m"] = p.Named["k"]; delete(p.Named, "k") },
-		"into an array":    func(p *places) { p.First = append(p.First, p.Named["k"]); delete(p.Named, "k") },
-		"in a swap":        func(p *places) { p.Named["k"], p.Named["l"] = p.Named["l"], p.Named["k"] },
+		"to another array":       func(p *places) { p.First, p.Second = nil, p.First },
+		"to another key":         func(p *places) { p.Named["m"] = p.Named["k"]; delete(p.Named, "k") },
+		"into an array":          func(p *places) { p.First = append(p.First, p.Named["k"]); delete(p.Named, "k") },
+		"with a change":          func(p *places) { p.Named["m"] = part{A: 2, B: 1}; delete(p.Named, "k") },
+		"in a swap with changes": func(p *places) { p.Named["k"], p.Named["l"] = part{A: 3, B: 1}, part{A: 2, B: 1} },
+		"in a swap":              func(p *places) { p.Named["k"], p.Named["l"] = p.Named["l"], p.Named["k"] },
 	} {
 		stored := &api.Resource{Payload: jsonvalue.Wrap([]byte(value))}
 		_, err := codec[places]{}.change(stored, func(i *Item[places]) error { move(&i.Value); return nil })

@@ -41,7 +41,11 @@ func TestReconcileNeverReachesANamesake(t *testing.T) {
 		_ = f.Delete(f.ctx, "a")
 		_ = f.Create(f.ctx, item{Name: "a"})
 		_ = parts.Create(f.ctx, item{Name: "theirs", Owner: "widget/a"})
-		before := f.c.Revision()
+		state := func() [2]uint64 {
+			theirs, _ := parts.Get(f.ctx, "theirs") // its revision is 0 if it is gone
+			return [2]uint64{f.get("a").Revision, theirs.Revision}
+		}
+		before := state()
 
 		for name, err := range map[string]error{
 			"Update":           f.Update(ctx, "A", func(*item) error { return errors.New("the function has seen the namesake") }),
@@ -57,7 +61,8 @@ func TestReconcileNeverReachesANamesake(t *testing.T) {
 				t.Errorf("%s: got %v, want NotFound", name, err)
 			}
 		}
-		want(t, f.c.Revision(), before)
+		want(t, state(), before)
+		want(t, names(parts.List(f.ctx, "")), "theirs")
 	})
 }
 

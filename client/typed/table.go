@@ -213,6 +213,10 @@ func (t *Table[T]) DeleteItem(ctx context.Context, item Item[T]) error {
 // modifyItem is modify for an item that was read. It fails with errkind.NotFound if another one has taken its name.
 func (t *Table[T]) modifyItem(ctx context.Context, item Item[T], fn func(*api.Resource) (*api.Resource, error)) error {
 	return t.modify(ctx, item.Name, func(stored *api.Resource) (*api.Resource, error) {
+		if item.ID == "" && stored.ID != "" { // NotFound would pass for "already gone"
+			return nil, errkind.Field("id", "is empty, so the item was not read from the cluster").On(t.kind, item.Name).
+				WithHint("pass the result of Get, or call Update or Delete with the name")
+		}
 		if stored.ID != item.ID {
 			return nil, t.notFound(item.Name)
 		}
