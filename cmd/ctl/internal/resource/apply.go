@@ -47,9 +47,10 @@ created before their children. If no extension defines the kind yet, the extensi
 deleted cannot be applied.
 
 The command also accepts the output of "ctl resource inspect", and never writes its status. If the resource has a newer
-generation by now, a file that would change it is refused. Otherwise, the file's finalizers replace the stored ones. With
---if-unchanged, the command fails after any change, even of the status. A copy, which is applied to a resource with
-another ID, gets neither the owner nor the finalizers, and is refused if it names a session.
+generation by now, or a newer resource has the name, a file that would change it is refused. Otherwise, the file's
+finalizers replace the stored ones. With --if-unchanged, the command fails after any change, even of the status. A copy,
+which is applied to a resource with another ID, gets neither the owner nor the finalizers, and is refused if it names a
+session.
 
 In YAML, names and labels are text, even if they look like numbers. In a value, dates and words such as "no" are strings,
 and ambiguous numbers such as 0755 and 1_000 are refused.

@@ -47,6 +47,7 @@ unique until you remove its index.`,
 func newIndexRm(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "rm [flags] KIND KEY",
+		Aliases: []string{"remove"},
 		Short:   "Remove the index of a label, which is then no longer unique",
 		Example: "  ctl resource index rm guest email",
 		Args:    usage.ExactArgs(2),
@@ -75,6 +76,7 @@ func newIndexLs(env *command.Env) *cobra.Command {
 
 	return env.WithLocal(&cobra.Command{
 		Use:     "ls [flags] KIND",
+		Aliases: []string{"list"},
 		Short:   "List the indexed labels of a kind",
 		Example: "  ctl resource index ls guest",
 		Args:    usage.ExactArgs(1),

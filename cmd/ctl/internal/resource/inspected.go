@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/internal/encoding/jsonvalue"
 )
@@ -23,6 +25,16 @@ func (r *declared) isCurrent(stored *api.Resource) bool {
 // isOutdated reports whether more than the status is known to have changed since the file was inspected.
 func (r *declared) isOutdated(stored *api.Resource) bool {
 	return r.describes(stored) && r.generation != 0 && r.generation < stored.Meta.Generation
+}
+
+// isOfAnEarlierOne reports whether the file was inspected from another resource, and the stored one may be its successor. A file that is
+// newer than the stored resource can only be meant as a copy, such as for another cluster.
+func (r *declared) isOfAnEarlierOne(stored *api.Resource) bool {
+	if stored == nil || r.id == "" || r.id == stored.ID {
+		return false
+	}
+	created, _ := types.TimestampFromProto(stored.Meta.CreatedAt) // the managers have set it
+	return !r.updatedAt.After(created)
 }
 
 // dropObserved removes the fields that must not be written back. It returns a warning where that makes a difference.

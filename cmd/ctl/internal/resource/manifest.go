@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/gogo/protobuf/types"
 
@@ -38,6 +39,7 @@ type declared struct {
 	id          string
 	version     uint64
 	generation  uint64
+	updatedAt   time.Time
 	hasSession  bool
 }
 
@@ -274,6 +276,8 @@ func (r *declared) setMeta(meta any) (err error) {
 	if r.version, err = countIn(version, "index"); err != nil {
 		return fmt.Errorf("version: %w", err)
 	}
+	updatedAt, _ := memberOf(meta, "updatedAt")
+	r.updatedAt, _ = time.Parse(time.RFC3339, fmt.Sprint(updatedAt)) // without it, the file counts as old
 	r.generation, err = countIn(meta, "generation")
 	return err
 }

@@ -114,6 +114,9 @@ func (p *plan) addResource(stored *api.Resource, w declared, o *applyOptions) er
 	switch {
 	case after.Equal(stored):
 		return nil
+	case w.isOfAnEarlierOne(stored) && !o.force:
+		return errkind.New(errkind.Refused, "is not the resource that was inspected, but a newer one").On(w.Position+":", w.FullName()).
+			WithHint("to overwrite it, add --force")
 	case isRefusedIfChanged:
 		e := errChangedMeanwhile(stored, fmt.Sprintf("after generation %d, which %s names", w.generation, w.Position))
 		return e.WithHint("%s; to overwrite them, add --force", e.Hint)
