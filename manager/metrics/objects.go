@@ -28,6 +28,9 @@ func objectFamilies() []family {
 			func(h *serviceHealth, emit emit) { emit(float64(h.restarts)) }),
 		perService("holdfast_service_slots_waiting_for_data", "Number of a service's slots that wait for the node with their data.",
 			func(h *serviceHealth, emit emit) {
+				if len(h.awaited) == 0 {
+					emit(0, "")
+				}
 				for node, slots := range h.awaited {
 					emit(float64(slots), node)
 				}

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/errkind"
 	"holdfast/internal/encoding/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
@@ -104,6 +105,9 @@ func (u *upgrade) checkFormatHeld() {
 	ctx := testcluster.Context(u.t, within)
 	for _, table := range store.Tables() {
 		for o, err := range u.managers.client.List(ctx, table.Kind(), holdfast.Selector{}) {
+			if isUnknownToTheRelease := errkind.Is(err, errkind.Invalid); isUnknownToTheRelease {
+				break
+			}
 			if err = cmp.Or(err, clusterformat.Check(clusterformat.Oldest, o)); err != nil {
 				u.t.Fatalf("while the format is held, %v: %v", o, err)
 			}

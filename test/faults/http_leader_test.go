@@ -128,7 +128,7 @@ func TestElectionAcrossLanguages(t *testing.T) {
 
 	writers := map[bool]bool{}
 	for change, err := range widgets.History(ctx, "door") {
-		if err == nil && change.Value.Painted == "" {
+		if isNewColor := change.Value.Painted != change.Value.Color; err == nil && isNewColor {
 			continue
 		}
 		leader, errLeader := typed.LeaderOf[int](client.ReadAt(ctx, change.Revision), conn, "painter")

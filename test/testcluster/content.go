@@ -10,6 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/errkind"
 )
 
 // Content describes all objects that a member holds at one revision.
@@ -59,6 +60,9 @@ func (m *Member) Content(ctx context.Context, revision uint64) (*Content, error)
 			continue
 		}
 		for o, err := range m.Client().List(client.ReadAt(ctx, revision), holdfast.Kind(kind), holdfast.Selector{}) {
+			if isNewerThanMember := m.Program != "" && errkind.Is(err, errkind.Invalid); isNewerThanMember {
+				break
+			}
 			if err != nil {
 				return nil, fmt.Errorf("%s, revision %d, %v: %w", m.Name, revision, holdfast.Kind(kind), err)
 			}
