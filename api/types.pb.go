@@ -1744,7 +1744,8 @@ type NodeStatus struct {
 	// The engine was ready at the takeover of its swarm, and has not connected to a manager since. A firewall may
 	// be in its way, so it becomes UNKNOWN instead of DOWN, and keeps its tasks. Values from clients are not stored.
 	Awaited bool `protobuf:"varint,1002,opt,name=awaited,proto3" json:"awaited,omitempty"`
-	// Only old data has this field, and nothing reads it.
+	// The cluster was restored, and the engine may still run containers that the managers do not know. It stops those when it
+	// connects. Until it has had the time for that, no task starts to write to a local volume there. Values from clients are not stored.
 	Unheard          bool   `protobuf:"varint,1003,opt,name=unheard,proto3" json:"unheard,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

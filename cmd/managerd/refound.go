@@ -252,8 +252,8 @@ func (p *program) printUndone(k manager.Kept) {
 	if len(withData) > 0 {
 		p.printf("\nThese services have local volumes: %s. Their tasks return to the nodes that they had at the time of the backup. "+
 			"If one has moved since, it gets its older data, and the managers cannot tell. Note where each runs now, with docker ps, "+
-			"and move it there again with a constraint. "+
-			"A task waits until its node has connected. If that machine is lost, drain or remove its node.\n",
+			"and move it there again before clients use it: ctl service home --accept --node NODE SERVICE\n"+
+			"A task waits until its node has connected. If that machine is lost, the same command goes on without its data.\n",
 			cli.Clean(strings.Join(withData, ", ")))
 	}
 	p.printf("\n")

@@ -237,6 +237,44 @@ func TestOnlySlotDoesNotGuess(t *testing.T) {
 	})
 }
 
+func TestAddedVolumeIsOnAnotherNode(t *testing.T) {
+	withVolume(t, 1, plain, func(w *world) {
+		w.service("old", all(writing("rows"), pinnedTo("b")))
+		w.wantNodes("old", "1@b")
+		w.removeService("old")
+
+		w.service("web", all(writing("data"), func(s *api.ServiceSpec) {
+			c := s.Task.GetContainer()
+			c.Mounts = append(c.Mounts, &api.Mount{Type: api.Mount_VOLUME, Source: "rows", Target: "/rows"})
+		}))
+		w.pass(time.Minute)
+		w.wantReason("web", "to choose one: ctl service home --accept")
+		if copies.Get(w.store.Root(), "a", "rows") != nil {
+			t.Error("the slot has got an empty volume")
+		}
+
+		w.mustChoose(holdfast.ChooseHomeRequest{ServiceID: "web", Node: "a"})
+		w.wantNodes("web", "1@a")
+		if copies.Get(w.store.Root(), "a", "rows") == nil {
+			t.Error("the slot still waits")
+		}
+	})
+}
+
+// docker stack deploy creates its services in any order.
+func TestPinnedWriterDoesNotPartFromItsStack(t *testing.T) {
+	inStack := labelled(store.StackLabel, "shop")
+	withVolume(t, 1, inStack, func(w *world) {
+		w.service("db", all(writing("data"), pinnedTo("b"), inStack, func(s *api.ServiceSpec) { s.Task.GetContainer().Image = "db:1" }))
+		w.wantNodes("db", "")
+		w.wantReason("db", "its data is on node a")
+
+		w.mustChoose(holdfast.ChooseHomeRequest{ServiceID: "db", Node: "b"})
+		w.wantNodes("db", "1@b")
+		w.wantNodes("web", "1@b")
+	})
+}
+
 func TestReaderFollowsALaterWriter(t *testing.T) {
 	withVolume(t, 1, plain, func(w *world) {
 		w.service("backup", reading("orders"))

@@ -38,3 +38,45 @@ func TestRenamedServiceWaitsForTheOldTask(t *testing.T) {
 		})
 	}
 }
+
+// The engine may still be stopping the container that replaced the task after the backup.
+func TestWriterWaitsForAnUnheardNode(t *testing.T) {
+	inWorld(t, plain, func(w *world) {
+		setUnheard := func(isUnheard bool) {
+			w.update(func(tx *store.Tx) error {
+				n := store.Nodes.Get(tx, "a").Copy()
+				n.Status.Unheard = isUnheard
+				_, err := store.Nodes.Update(tx, n)
+				return err
+			})
+		}
+		setUnheard(true)
+		w.service("db", func(s *api.ServiceSpec) {
+			s.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
+			s.Task.Placement = &api.Placement{Constraints: []string{"node.id==a"}}
+		})
+		w.pass(time.Minute)
+		w.want("while the node is unheard", "db", "")
+
+		setUnheard(false)
+		w.pass(2 * time.Second)
+		w.want("afterwards", "db", "1@a:app:1")
+	})
+}
+
+// A deployment that renames a service often changes a variable too.
+func TestRenamedServiceWithAnotherVariableWaits(t *testing.T) {
+	inWorld(t, plain, func(w *world) {
+		database := func(env ...string) func(*api.ServiceSpec) {
+			return func(s *api.ServiceSpec) {
+				s.Task.GetContainer().Mounts = []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}
+				s.Task.GetContainer().Env = env
+			}
+		}
+		w.service("shop_db", database())
+		w.settle()
+		w.service("shop_pg", database("TZ=UTC"))
+		w.pass(time.Minute)
+		w.want("beside the old service", "shop_pg", "")
+	})
+}

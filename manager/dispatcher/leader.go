@@ -43,6 +43,10 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 	var changes []change
 	for _, n := range r.Nodes {
 		old := store.Nodes.Get(root, n.NodeID)
+		if old.GetStatus().Unheard && l.ConnectedFor(n.NodeID) >= stopTime(root, n.NodeID) {
+			changes = append(changes, change{old.Size(), func(tx *store.Tx) error { return markHeard(tx, n.NodeID) }})
+		}
+
 		newPeriod := !n.Period.Equal(old.GetStatus().HeartbeatPeriod)
 		if n.Description == nil && (old == nil || old.Status.State == api.NodeStatus_READY && !newPeriod) {
 			continue // most are only heartbeats

@@ -92,6 +92,7 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	next := *n
 	next.Spec.Drain = storedDrain(tx, &old.Spec, &n.Spec)
 	next.Status.Since, next.Status.HeartbeatPeriod = old.Status.Since, old.Status.HeartbeatPeriod
+	next.Status.Unheard = old.Status.Unheard
 	isDrained := n.Spec.Availability == api.NodeSpec_DRAIN
 	next.Status.Awaited = old.Status.Awaited && !isDrained // a drain is how the operator gives up on the node
 	if kinds.IsHeld(old) && isDrained {

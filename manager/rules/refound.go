@@ -2,6 +2,7 @@ package rules
 
 import (
 	"holdfast/api"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/internal/auth/certificates"
 	"holdfast/manager/internal/auth/clusterkeys"
 	"holdfast/manager/state/store"
@@ -31,4 +32,17 @@ func Refound(old *api.Cluster, incarnation uint64, how api.Refounding) (*api.Clu
 	c.RootCA, c.ClientCertificates, c.NetworkBootstrapKeys = authority, nil, nil
 	c.Refounding = &api.Refounding{At: how.At, Trial: true}
 	return c, clusterkeys.RenewEngineKeys(c, now)
+}
+
+// EnginesAfterRestore returns the nodes of the engines as a new incarnation begins with them. They may run tasks that it does not know.
+func EnginesAfterRestore(tx store.ReadTx) (engines []*api.Node, _ error) {
+	nodes, err := store.Nodes.FindAll(tx, store.All())
+	for _, n := range nodes {
+		if kinds.IsWorker(n) {
+			n = n.Copy()
+			n.Status.Unheard = true
+			engines = append(engines, n)
+		}
+	}
+	return engines, err
 }

@@ -134,6 +134,7 @@ type refounding struct {
 	store       *store.MemoryStore
 	cluster     *api.Cluster
 	volumes     []*api.Volume
+	engines     []*api.Node
 	how         api.Refounding
 	newest      uint64 // highest revision that is known to be used
 	incarnation uint64 // set by begin
@@ -163,6 +164,9 @@ func plan(s *store.MemoryStore, c *api.Cluster, o Options, self uint64, more ...
 			return nil, err
 		}
 		r.Volumes = keptVolumes(s.Root(), r.volumes)
+		if r.engines, err = rules.EnginesAfterRestore(s.Root()); err != nil {
+			return nil, err
+		}
 	}
 	if len(r.Serving) > 0 && !o.Force {
 		return nil, errServing(r.Serving)
@@ -198,6 +202,9 @@ func (r *refounding) image(member holdfast.Peer) (state.Image, error) {
 	changed := []state.Object{r.cluster}
 	for _, v := range r.volumes {
 		changed = append(changed, v)
+	}
+	for _, n := range r.engines {
+		changed = append(changed, n)
 	}
 	return r.store.Refound(r.incarnation, member, changed...)
 }

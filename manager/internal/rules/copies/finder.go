@@ -50,7 +50,7 @@ func (f *Finder) Find(s *api.Service, t *api.Task, home *api.SlotHome, allows fu
 	hasHome := home.NodeID != "" && !servicelabel.IsEphemeral(f.nodes(home.NodeID)) && !q.wasLeft(home)
 	// A reader adds nothing to its home. So it follows the data, as a backup job must that was placed before its database.
 	if hasHome && (q.writes() || len(q.uses) == 0) && !q.hasOtherVolumesAt(home) {
-		if elsewhere := q.ownCopiesMissingAt(home); len(elsewhere) > 0 {
+		if elsewhere := q.copiesMissingAt(home); len(elsewhere) > 0 {
 			return Found{Doubts: append(nodeNames(elsewhere), localdata.NodeName(home))}
 		}
 		return Found{Home: home}
@@ -139,15 +139,17 @@ func (q search) hasOtherVolumesAt(home *api.SlotHome) bool {
 	return slices.ContainsFunc(On(q.tx, home.NodeID), func(v *api.LocalVolume) bool { return HasWriter(v, q.writer) })
 }
 
-// ownCopiesMissingAt returns the copies that the slot has written on other nodes, of volumes of which its home has no current copy. It has
-// moved while it did not mount those.
-func (q search) ownCopiesMissingAt(home *api.SlotHome) (missing []*api.LocalVolume) {
+// copiesMissingAt returns the copies on other nodes that the slot may be meant to use, of volumes of which its home has no current copy. It
+// has written them, and has moved while it did not mount them. Or it is the only slot, and an update has given it another service's volume.
+func (q search) copiesMissingAt(home *api.SlotHome) (missing []*api.LocalVolume) {
+	isOnlySlot := progress.WantedSlots(q.service) <= 1
 	for _, u := range q.uses {
 		if v := Get(q.tx, home.NodeID, u.Name); v != nil && !v.Earlier {
 			continue
 		}
 		for _, v := range q.named(u.Name) {
-			if !v.Earlier && v.NodeID != home.NodeID && HasWriter(v, q.writer) {
+			isAttractive := isOnlySlot && len(v.Writers) > 0 && q.allows(homeAt(v))
+			if !v.Earlier && v.NodeID != home.NodeID && (HasWriter(v, q.writer) || isAttractive) {
 				missing = append(missing, v)
 			}
 		}
@@ -176,7 +178,7 @@ func (q search) chooseForOnlySlot(candidates []*api.LocalVolume) []*api.LocalVol
 	if len(chosen) == 0 {
 		// A writer that is pinned away from the copies of other services gets its own. Two databases may both call their volume "data".
 		chosen = slices.DeleteFunc(candidates, func(v *api.LocalVolume) bool {
-			return q.writes() && !slices.ContainsFunc(v.Writers, func(w api.LocalVolume_Writer) bool { return w.Service == q.writer.Service })
+			return q.writes() && !slices.ContainsFunc(v.Writers, q.sharesDataWith)
 		})
 	}
 
@@ -185,6 +187,20 @@ func (q search) chooseForOnlySlot(candidates []*api.LocalVolume) []*api.LocalVol
 	}
 	slices.SortFunc(chosen, func(a, b *api.LocalVolume) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return slices.CompactFunc(chosen, func(a, b *api.LocalVolume) bool { return a.NodeID == b.NodeID })
+}
+
+// sharesDataWith reports whether a writer means the same data as the slot, wherever that is pinned. That includes a service of the same stack
+// without constraints: docker stack deploy creates services one by one, so a sidecar may have got its node before its database.
+func (q search) sharesDataWith(w api.LocalVolume_Writer) bool {
+	stack := q.service.Spec.Annotations.Labels[kinds.StackLabel]
+	if w.Service == q.writer.Service || stack == "" {
+		return w.Service == q.writer.Service
+	}
+
+	others, _ := store.Services.FindAll(q.tx, store.ByName(w.Service)) // every table has this index
+	return slices.ContainsFunc(others, func(other *api.Service) bool {
+		return other.Spec.Annotations.Labels[kinds.StackLabel] == stack && len(other.Spec.Task.Placement.GetConstraints()) == 0
+	})
 }
 
 // onNodesWithAll returns the copies on the nodes that have each of their volumes. A volume for logs, say, may be on every node.

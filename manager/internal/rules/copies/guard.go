@@ -13,8 +13,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Guard keeps a task from starting on what a task of another service has to itself. That is a one-off command, or a task of a removed
-// service that is still stopping. Within one slot, the reconciler sees to it.
+// Guard keeps a task from starting on what a task of another service has to itself. That is a one-off command, a task of a removed
+// service that is still stopping, or one that a restore has made the managers forget. Within one slot, the reconciler sees to it.
 //
 // Whoever tells an assigned task to run, or assigns one that may run, must ask a guard of the same transaction.
 type Guard struct {
@@ -40,6 +40,9 @@ func (g *Guard) Rival(t *api.Task) string {
 	for _, m := range t.Spec.GetContainer().GetMounts() {
 		if m.GetSource() == "" {
 			continue
+		}
+		if task.IsLocalVolume(m) && !m.Readonly && store.Nodes.Get(g.tx, t.NodeID).GetStatus().Unheard {
+			return fmt.Sprintf("the cluster was restored, and the node may still be stopping a container that writes to %s", g.sourceOf(m, t))
 		}
 		for _, other := range g.suspects(t, m) {
 			if why := g.conflict(t, m, other); why != "" {

@@ -18,7 +18,7 @@ import (
 // Twin returns why a task must not join another service on a node's copy of a volume, or "".
 //
 // docker stack deploy keeps a service that was renamed, and the new one would be a second database server on the same directory. Services
-// that share a volume on purpose do different things there, come from one deployment, or have shared it before.
+// that share a volume on purpose run different commands, come from one deployment, or have shared it before.
 func Twin(tx store.ReadTx, s *api.Service, t *api.Task, nodeID string) string {
 	if servicespec.IsJob(&s.Spec) {
 		return ""
@@ -50,7 +50,7 @@ func doesTheSame(theirs, ours *api.ContainerSpec, m *api.Mount) bool {
 		return other.GetSource() == m.Source && other.Target == m.Target && !other.Readonly
 	})
 	return writesThere && repository(theirs.Image) == repository(ours.Image) &&
-		slices.Equal(theirs.Command, ours.Command) && slices.Equal(theirs.Args, ours.Args) && slices.Equal(theirs.Env, ours.Env)
+		slices.Equal(theirs.Command, ours.Command) && slices.Equal(theirs.Args, ours.Args)
 }
 
 // repository returns an image without its tag and digest.
