@@ -38,7 +38,8 @@ func (t *Table[T]) Renew(ctx context.Context, name string) error {
 	if errkind.Is(err, errkind.NotFound) {
 		return t.notFound(name)
 	}
-	if err = fences.explain(err); errkind.Is(err, errkind.OutOfSequence) { // the item has changed since it was read
+	err = fences.explain(err)
+	if errkind.Is(err, errkind.OutOfSequence) { // the item has changed since it was read
 		return t.Renew(ctx, name)
 	}
 	return err

@@ -13,7 +13,7 @@ import (
 func storeParts() []string {
 	return []string{
 		"opaque", "keyset", "lazymap",
-		"records", "indexes", "changelog", "versions", "requests", "usage", "timeleft", "tallies", "batch", "pipeline",
+		"records", "indexes", "changelog", "versions", "requests", "usage", "timeleft", "labelindex", "tallies", "batch", "pipeline",
 	}
 }
 

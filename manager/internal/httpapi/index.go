@@ -33,7 +33,8 @@ func (s *Server) addIndex(ctx context.Context, q *request) error {
 	var unique string
 	err := q.decodeBody(ctx, func(body []byte) error {
 		o, err := decodeObject(body, "unique")
-		if unique = string(o["unique"]); err == nil && unique != "true" && unique != "false" {
+		unique = string(o["unique"])
+		if err == nil && unique != "true" && unique != "false" {
 			return errkind.Field("unique", "must be true or false")
 		}
 		return err

@@ -82,6 +82,8 @@
 //   - resources.go: reading resources by owner, checking their quotas, and recording their times left
 //   - extensions.go: keeping extensions decoded, and the limit of versions that an extension sets
 //   - schema.go: checking resources against their JSON Schema
+//   - labels.go: finding resources by an indexed label
+//   - unique.go: refusing a second resource with the value of a unique label
 //   - snapshot.go: saving a snapshot
 //   - restore.go: Restore, which loads a snapshot and replaces the state; records.Filler checks the IDs, and this file all else
 //   - seed.go: the first state of a new cluster, or of one that is restored from a backup

@@ -153,7 +153,8 @@ func (tx *Tx) findDuplicate(l labelindex.Label) (r, other *api.Resource) {
 		}
 		found := duplicates{revision: index.Revision()}
 		for id := range index.Duplicates() {
-			if found.ids = append(found.ids, id); len(found.ids) == fewChanges {
+			found.ids = append(found.ids, id)
+			if len(found.ids) == fewChanges {
 				break
 			}
 		}

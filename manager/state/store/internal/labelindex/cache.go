@@ -77,7 +77,8 @@ func (c *Cache) install(l Label, s *slot, x *Index) {
 	defer c.mu.Unlock()
 	defer close(s.built)
 
-	if x = x.upTo(c.log); x == nil {
+	x = x.upTo(c.log)
+	if x == nil {
 		delete(c.slots[l.Kind], l.Key)
 		return
 	}
@@ -122,7 +123,8 @@ func (c *Cache) Hold(l Label) (release func()) {
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.holds[l]--; c.holds[l] == 0 {
+		c.holds[l]--
+		if c.holds[l] == 0 {
 			delete(c.holds, l)
 		}
 	}
