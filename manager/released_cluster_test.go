@@ -41,10 +41,12 @@ func TestReleasedHeldCluster(t *testing.T) {
 			t.Fatalf("the format is %d despite the hold, want %d", format, held)
 		}
 
-		dir.run(t, Config{}, now, func(m fixtureManager) {
-			m.releaseHold(t, held)
-			checkEnginesUndisturbed(t, m, stored)
-		})
+		second := dir.launch(t, "manager1", now)
+		second.awaitReady(ctx, t)
+		second.releaseHold(t, held)
+		noError(t, second.member.Node.WaitFor(ctx, func() bool { return second.member.Store.ClusterFormat() == store.Format }))
+		checkEnginesUndisturbed(t, second.fixtureManager, stored)
+		second.stop()
 		checkWritable(t, dir, replayed(t, dir))
 	})
 }
