@@ -142,7 +142,7 @@ func (p *passing) checkStopped(r *resident) error {
 	}
 	return errkind.New(errkind.Refused, "task %d still runs on node %s, so a copy of %s would be out of date", r.slot,
 		store.Nodes.Name(n), localdata.Named(r.volumes())).On(store.Services.Noun(), r.service.Spec.Annotations.Name).
-		WithHint("stop the tasks before you copy their data: ctl node drain --yes %s", p.FromNodeID)
+		WithHint("stop the tasks before you copy their data: ctl node drain --yes=stop-tasks %s", p.FromNodeID)
 }
 
 // passUnused passes on or forgets the copies that no slot uses, such as those of removed services.

@@ -55,7 +55,7 @@ If the name looks like a command, such as ls, revoke or list, put -- before it.`
   ctl --addr 10.0.0.1:2377 --cert jane.pem service ls
   ctl cluster client-cert --stack shop --max-replicas 20 --ttl 30d ci
   ctl cluster client-cert --write-kind job --read-kind queue --write-kind leader/scheduler worker`,
-		Args: usage.ExactArgs(1),
+		Args: cobra.MatchAll(usage.ExactArgs(1), refuseVerb),
 	}
 	cmd.AddCommand(newClientCertLs(env), newClientCertRevoke(env))
 	cmd.Flags().StringVar(&file, "file", "", "`FILE` to write, which must not exist (default: NAME.pem)")
@@ -76,15 +76,6 @@ If the name looks like a command, such as ls, revoke or list, put -- before it.`
 			return err
 		}
 
-		if isMeantAsName := cmd.ArgsLenAtDash() == 0; !isMeantAsName && looksLikeCommand(args[0]) {
-			var cancel context.CancelFunc
-			ctx, cancel, err = confirmName(ctx, env, args[0])
-			defer cancel()
-			if err != nil {
-				return err
-			}
-		}
-
 		return runClientCert(ctx, env, c, &holdfast.IssueCertificateRequest{
 			Name: args[0], TTL: types.DurationProto(ttl), ReadOnly: readOnly,
 		}, s, file, dockerDir)
@@ -92,19 +83,19 @@ If the name looks like a command, such as ls, revoke or list, put -- before it.`
 	return cmd
 }
 
-// looksLikeCommand reports whether a name is a verb that other commands have. Such a mistake would issue an admin's certificate.
-func looksLikeCommand(name string) bool {
-	verbs := []string{"add", "create", "delete", "get", "help", "inspect", "issue", "list", "new", "remove", "renew", "rm", "rotate", "show"}
-	return slices.Contains(verbs, strings.ToLower(name))
-}
-
-// confirmName asks on a terminal whether a verb is the name of a user. A script keeps working, and gets a warning.
-func confirmName(ctx context.Context, env *command.Env, name string) (context.Context, context.CancelFunc, error) {
-	env.Notef("warning: %q is taken as the name of a user; the only subcommands are ls and revoke", name)
-	if !env.Streams.InIsTerminal() {
-		return ctx, func() {}, nil
+// refuseVerb fails if the name is a verb that other commands have. Such a mistake would issue an admin's certificate.
+func refuseVerb(cmd *cobra.Command, args []string) error {
+	verbs := []string{
+		"add", "create", "del", "delete", "describe", "edit", "export", "generate", "get", "help", "history", "info", "inspect", "issue", "list",
+		"ls", "new", "ps", "remove", "renew", "revoke", "rm", "rotate", "show", "status", "update", "view",
 	}
-	return env.AskMidway(ctx, "Issue a certificate for this user?")
+	if isMeantAsName := cmd.ArgsLenAtDash() == 0; isMeantAsName || !slices.Contains(verbs, strings.ToLower(args[0])) {
+		return nil
+	}
+	return &cli.UsageError{
+		Msg:  "unknown command " + args[0] + "; the only subcommands are ls and revoke",
+		Hint: "to issue a certificate for a user with this name: ctl cluster client-cert -- " + args[0],
+	}
 }
 
 func runClientCert(

@@ -20,9 +20,10 @@ import (
 
 func newClientCertLs(env *command.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "ls [flags]",
-		Short: "List unexpired client certificates",
-		Args:  usage.NoArgs,
+		Use:     "ls [flags]",
+		Aliases: []string{"list"},
+		Short:   "List unexpired client certificates",
+		Args:    usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			found, err := find(ctx, c)
 			if err != nil {

@@ -14,8 +14,13 @@ import (
 	"holdfast/internal/terminal/cli"
 )
 
+const (
+	askHandBack = "hand-back"
+	askAbort    = "abort"
+)
+
 func newHandBack(env *command.Env) *cobra.Command {
-	var yes, dryRun, abort, force bool
+	var dryRun, abort, force bool
 	var accept []string
 	cmd := &cobra.Command{
 		Use:   "hand-back [flags]",
@@ -30,7 +35,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 		Example: "  ctl cluster hand-back --dry-run",
 		Args:    usage.NoArgs,
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	env.AddYes(cmd.Flags(), askHandBack, askAbort)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be lost")
 	cmd.Flags().BoolVar(&abort, "abort", false, "cancel a hand-back that no engine has accepted, and keep using Holdfast")
 	cmd.Flags().BoolVar(&force, "force", false, "with --abort, demote the engines that have accepted the state or do not respond")
@@ -38,7 +43,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 	cmd.RunE = env.RunLong(func(ctx context.Context, c *client.Client, _ []string) error {
 		switch {
 		case abort:
-			return abortHandBack(ctx, env, c, &holdfast.AbortHandBackRequest{DryRun: dryRun, Force: force}, yes)
+			return abortHandBack(ctx, env, c, &holdfast.AbortHandBackRequest{DryRun: dryRun, Force: force})
 		case force:
 			return cli.Usagef("--force needs --abort")
 		}
@@ -52,7 +57,10 @@ If no managers are running, use "managerd hand-back" instead.`,
 		if err := clusterstate.CheckAccepted(r, accept); err != nil || dryRun {
 			return err
 		}
-		if err := env.Ask(ctx, clusterstate.HandBackQuestion, yes); err != nil {
+		question := command.Question{
+			Name: askHandBack, Causes: []string{"Docker takes over the cluster"}, IsShown: true, Prompt: clusterstate.HandBackQuestion,
+		}
+		if err := env.Ask(ctx, question); err != nil {
 			return err
 		}
 		if r, err = c.Migration().HandBack(ctx, &holdfast.HandBackRequest{Accept: accept}); err != nil {
@@ -63,7 +71,7 @@ If no managers are running, use "managerd hand-back" instead.`,
 	return cmd
 }
 
-func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, asked *holdfast.AbortHandBackRequest, yes bool) error {
+func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, asked *holdfast.AbortHandBackRequest) error {
 	r, err := c.HandBacks().Abort(ctx, &holdfast.AbortHandBackRequest{DryRun: true, Force: asked.Force})
 	if err != nil {
 		return err
@@ -75,7 +83,10 @@ func abortHandBack(ctx context.Context, env *command.Env, c *client.Client, aske
 	if err := printLines(env, []string{plan}); err != nil || asked.DryRun {
 		return err
 	}
-	if err := env.Ask(ctx, clusterstate.AbortQuestion, yes); err != nil {
+	question := command.Question{
+		Name: askAbort, Causes: []string{"the hand-back is aborted"}, IsShown: true, Prompt: clusterstate.AbortQuestion,
+	}
+	if err := env.Ask(ctx, question); err != nil {
 		return err
 	}
 	if r, err = c.HandBacks().Abort(ctx, asked); err != nil {

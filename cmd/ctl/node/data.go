@@ -31,7 +31,9 @@ func noteBoundTasks(ctx context.Context, env *command.Env, c *client.Client, nam
 		if err != nil {
 			return false, err
 		}
-		volumecheck.Warn(env, bound)
+		for _, line := range bound {
+			env.Notef("warning: %s", line)
+		}
 		hasAny = hasAny || len(bound) > 0
 	}
 	return hasAny, nil
@@ -59,7 +61,7 @@ func passHomes(
 // inheritData gives a new node the homes of a former one, as far as its engine has their volumes, and asks about the others. It reports
 // whether slots are left whose home is the former node. local is the new node's engine if it runs on this machine, and otherwise nil.
 func inheritData(
-	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node, yes bool,
+	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node,
 ) (areLeft bool, _ error) {
 	data, err := dataOn(ctx, c, former.ID)
 	if err != nil || len(data.Staying)+len(data.Volumes) == 0 {
@@ -84,13 +86,15 @@ func inheritData(
 	for _, m := range data.Staying {
 		env.Notef("nothing shows that the new node has %s of task %s.%d", localdata.Named(m.Volumes), m.Service, m.Slot)
 	}
-	if !yes && !env.Streams.InIsTerminal() {
-		return true, nil
-	}
-	ctx, cancel, err := env.Agree(ctx, "Start these tasks on the new node, with whatever is there?", yes)
+	ctx, cancel, err := env.Agree(ctx, command.Question{
+		Name:    volumecheck.AskLeaveData,
+		Causes:  []string{"some tasks may start without their data"},
+		IsShown: true,
+		Prompt:  "Start these tasks on the new node, with whatever is there?",
+	})
 	defer cancel()
 	if err != nil {
-		return true, nil //nolint:nilerr // the user has declined
+		return true, nil //nolint:nilerr // these tasks keep waiting, which the caller reports
 	}
 
 	r.All = true

@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/verbs"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/duration"
@@ -21,7 +22,6 @@ import (
 type drainOptions struct {
 	detach, wait       bool
 	force, hasDeadline bool
-	yes                bool
 	deadline           time.Duration
 }
 
@@ -65,7 +65,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 		}
 		return rollout.UntilEmpty(ctx, env, c, ids)
 	})
-	fs.BoolVarP(&o.yes, "yes", "y", false, "stop the tasks that cannot leave their local volumes, without asking")
+	env.AddYes(fs, volumecheck.AskStop)
 	return cmd
 }
 
@@ -88,7 +88,12 @@ func (o *drainOptions) begin(ctx context.Context, env *command.Env, c *client.Cl
 
 	e := o.edit()
 	e.drain.StopBoundTasks = hasBound && e.drain.Deadline == nil
-	ctx, cancel, err := env.Agree(ctx, "Stop these tasks until their node is active again?", o.yes || !e.drain.StopBoundTasks)
+	ctx, cancel, err := env.Agree(ctx, command.Question{
+		Name:    volumecheck.AskStop,
+		Causes:  command.CauseIf(e.drain.StopBoundTasks, "some tasks cannot leave their data, and stop until their node is active again"),
+		IsShown: true,
+		Prompt:  "Stop these tasks until their node is active again?",
+	})
 	defer cancel()
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/objects/verbs"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
@@ -53,6 +54,7 @@ With --manager, the engine becomes a manager engine, even if it has already join
 			return runJoinEngine(ctx, env, c, host, asManager)
 		}),
 	}
+	env.AddYes(cmd.Flags(), volumecheck.AskLeaveData)
 	cmd.Flags().BoolVar(&asManager, "manager", false,
 		"make the engine a manager engine, so that docker service, stack and node work at its socket")
 	addHost(env, cmd.Flags(), &host)
@@ -200,7 +202,7 @@ rescheduled on other nodes. To move them first, run "ctl node drain HOSTNAME".`,
 			return runLeaveEngine(ctx, env, c, host)
 		}),
 	}
-	confirmLastDemotion(env, cmd, func(ctx context.Context, c *client.Client, _ []string) ([]string, error) {
+	confirmLastDemotion(env, cmd, true, func(ctx context.Context, c *client.Client, _ []string) ([]string, error) {
 		e, err := engine.New(host)
 		if err != nil {
 			return nil, err

@@ -71,7 +71,7 @@ func succeed(ctx context.Context, env *command.Env, c *client.Client, e *engine.
 	}
 	env.Notef("the engine's new node replaces its former node %s", former.ID)
 	defer notePinned(ctx, env, c, former.ID, n.ID)
-	return replace(ctx, env, c, e, former, n, false)
+	return replace(ctx, env, c, e, former, n)
 }
 
 // untilDown waits until a node is down, and returns it. An engine leaves without notice, so its node stays ready for three heartbeats.

@@ -14,12 +14,12 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 )
 
 func newReplace(env *command.Env) *cobra.Command {
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "replace [flags] HOSTNAME | FORMER NEW",
 		Short: "Give a new node the labels of a former one, and the tasks whose volumes it has",
@@ -45,14 +45,14 @@ If both nodes have a label, the value of the new node is kept.`,
 				env.Notef("the engine's former node is already gone, so nothing was changed")
 				return command.PrintChanged(env, kinds.Node(), pair[0])
 			}
-			n, err := replace(ctx, env, c, nil, pair[0], pair[1], yes)
+			n, err := replace(ctx, env, c, nil, pair[0], pair[1])
 			if err != nil {
 				return err
 			}
 			return command.PrintDone(env, kinds.Node(), n, "The former node %[2]s is replaced by %[1]s.", kinds.Node().Name(pair[0]))
 		}),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "also move the tasks whose data the new node is not known to have, without asking")
+	env.AddYes(cmd.Flags(), volumecheck.AskLeaveData)
 	return cmd
 }
 
@@ -94,7 +94,7 @@ func hasReplaced(ctx context.Context, c *client.Client, n *api.Node) bool {
 
 // replace copies the labels first, so that the command can be repeated if it is interrupted. local is as for inheritData.
 func replace(
-	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node, yes bool,
+	ctx context.Context, env *command.Env, c *client.Client, local *engine.Engine, former, next *api.Node,
 ) (*api.Node, error) {
 	switch {
 	case !kinds.IsWorker(former) || !kinds.IsWorker(next):
@@ -115,12 +115,12 @@ func replace(
 		return nil, err
 	}
 
-	areLeft, err := inheritData(ctx, env, c, local, former, n, yes)
+	areLeft, err := inheritData(ctx, env, c, local, former, n)
 	switch {
 	case err != nil:
 	case areLeft:
 		err = errkind.New(errkind.Refused, "is kept, because these tasks wait for it").On("node", former.ID).
-			WithHint("copy their data, and then start them there: ctl node replace --yes %s %s", former.ID, n.ID)
+			WithHint("copy their data, and then start them there: ctl node replace --yes=%s %s %s", volumecheck.AskLeaveData, former.ID, n.ID)
 	case isReady(former):
 		env.Notef("the former node is kept, because it is still ready; once its engine has left: ctl node rm %s", former.ID)
 	default:

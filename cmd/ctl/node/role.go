@@ -33,19 +33,22 @@ a managerd on the same machine uses that port. Workers do not report their port,
 
 func newDemote(env *command.Env) *cobra.Command {
 	cmd := newRole(env, "demote", "Demote manager engines to workers", &edit{role: new(api.NodeRole_WORKER)})
-	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) { return args, nil })
+	confirmLastDemotion(env, cmd, false, func(_ context.Context, _ *client.Client, args []string) ([]string, error) { return args, nil })
 	return cmd
 }
 
 // demoted returns the hostnames or IDs of the nodes that a command would make workers.
 type demoted func(ctx context.Context, c *client.Client, args []string) ([]string, error)
 
-// confirmLastDemotion makes a command ask before it leaves the cluster without a manager engine. Without a terminal, the command only
-// warns, so that scripts keep working.
-func confirmLastDemotion(env *command.Env, cmd *cobra.Command, nodes demoted) {
-	const consequence = "without a manager engine, swarm commands work at no engine's socket, and the cluster cannot be handed back to Docker"
-	var yes, isLast bool
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+// confirmLastDemotion makes a command ask before it leaves the cluster without a manager engine. isRemoval is that of the question.
+func confirmLastDemotion(env *command.Env, cmd *cobra.Command, isRemoval bool, nodes demoted) {
+	const (
+		name        = "last-manager"
+		consequence = "without a manager engine, swarm commands work at no engine's socket, and the cluster cannot be handed back to Docker"
+	)
+	env.AddYes(cmd.Flags(), name)
+
+	var isLast bool
 	run, look := cmd.RunE, env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		names, err := nodes(ctx, c, args)
 		if err == nil && len(names) > 0 {
@@ -54,19 +57,17 @@ func confirmLastDemotion(env *command.Env, cmd *cobra.Command, nodes demoted) {
 		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { // the question must not count towards --timeout
-		if yes {
+		if env.IsAnswered(name) {
 			return run(cmd, args)
 		}
 		if err := look(cmd, args); err != nil {
 			return err
 		}
-		if isLast {
-			env.Notef("warning: %s", consequence)
+		question := command.Question{
+			Name: name, Causes: command.CauseIf(isLast, consequence), IsRemoval: isRemoval, Prompt: "Demote the last manager engine?",
 		}
-		if isLast && env.Streams.InIsTerminal() {
-			if err := env.Ask(cmd.Context(), "Demote the last manager engine?", false); err != nil {
-				return err
-			}
+		if err := env.Ask(cmd.Context(), question); err != nil {
+			return err
 		}
 		return run(cmd, args)
 	}

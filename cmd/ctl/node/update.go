@@ -53,7 +53,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		return runUpdate(ctx, env, c, o, args[0])
 	})
-	confirmLastDemotion(env, cmd, func(_ context.Context, _ *client.Client, args []string) ([]string, error) {
+	confirmLastDemotion(env, cmd, false, func(_ context.Context, _ *client.Client, args []string) ([]string, error) {
 		if o.role != "worker" {
 			return nil, nil
 		}

@@ -25,9 +25,9 @@ import (
 )
 
 type homeOptions struct {
-	back, accept, yes bool
-	request           holdfast.ChooseHomeRequest
-	wait              rollout.Wait
+	back, accept bool
+	request      holdfast.ChooseHomeRequest
+	wait         rollout.Wait
 }
 
 func newHome(env *command.Env) *cobra.Command {
@@ -63,7 +63,7 @@ No data is copied or deleted. The command waits until the tasks run. A job that 
 	fs.StringVar(&o.request.Node, "node", "", "the `NODE` that becomes the home")
 	fs.StringArrayVar(&o.request.AddConstraints, "constraint-add", nil, "add a placement `CONSTRAINT` to the service in the same step")
 	fs.StringArrayVar(&o.request.RemoveConstraints, "constraint-rm", nil, "remove a placement `CONSTRAINT` from the service in the same step")
-	fs.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	env.AddYes(fs, volumecheck.AskLeaveData)
 	o.wait.AddFlag(fs)
 	return cmd
 }
@@ -97,7 +97,12 @@ func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Cl
 
 	volumecheck.NoteMoves(env, planned.Moves)
 	r.DryRun, r.LeaveData = false, len(planned.Moves) > 0
-	ctx, cancel, err := env.Agree(ctx, "Move these tasks? Their data is not copied.", o.yes || o.back || !r.LeaveData)
+	ctx, cancel, err := env.Agree(ctx, command.Question{
+		Name:    volumecheck.AskLeaveData,
+		Causes:  command.CauseIf(r.LeaveData && !o.back, "the tasks move, and their data is not copied"),
+		IsShown: true,
+		Prompt:  "Move these tasks? Their data is not copied.",
+	})
 	defer cancel()
 	if err != nil {
 		return err

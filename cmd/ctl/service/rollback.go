@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -22,10 +23,9 @@ import (
 )
 
 type rollbackOptions struct {
-	to      target
-	dryRun  bool
-	wait    rollout.Wait
-	confirm command.Confirm
+	to     target
+	dryRun bool
+	wait   rollout.Wait
 }
 
 func newRollback(env *command.Env) *cobra.Command {
@@ -45,7 +45,7 @@ func newRollback(env *command.Env) *cobra.Command {
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
 	}
 	o.wait.AddFlag(cmd.Flags())
-	o.confirm.AddFlag(cmd.Flags())
+	env.AddYes(cmd.Flags(), command.AskSwarm, volumecheck.Ask)
 	cmd.Flags().Var(&o.to, "to", "`NUMBER` of the version to roll back to, or \"stable\" for the last version that ran stably")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the version and what would change, without changing it")
 	return cmd
@@ -78,7 +78,7 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 		}
 		return err
 	}
-	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, &o.confirm, name); err != nil {
+	if err := past.RunRestore(ctx, env, c, kinds.Service(), r, name); err != nil {
 		return err
 	}
 	// The rollback has succeeded in any case, so an error is left out.

@@ -25,14 +25,13 @@ import (
 )
 
 type updateOptions struct {
-	edits     edits
-	refs      references
-	removals  removals
-	rollback  bool
-	resolve   registry.PinFlag
-	auth      registry.Flag
-	wait      rollout.Wait
-	switchOff switchoff.Flag
+	edits    edits
+	refs     references
+	removals removals
+	rollback bool
+	resolve  registry.PinFlag
+	auth     registry.Flag
+	wait     rollout.Wait
 }
 
 func newUpdate(env *command.Env) *cobra.Command {
@@ -82,7 +81,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
-	o.switchOff.AddFlag(fs)
+	env.AddYes(fs, switchoff.Ask, volumecheck.Ask)
 }
 
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
@@ -90,7 +89,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return err
 	}
 
-	ctx, cancel, err := o.confirmConstraints(ctx, env, c, name)
+	ctx, cancel, err := o.confirm(ctx, env, c, name)
 	defer cancel()
 	if err != nil {
 		return err
@@ -179,19 +178,29 @@ func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *cl
 	return nil
 }
 
-// confirmConstraints is switchoff.Flag.Confirm for the update. It leaves invalid flags and names to the update itself.
-func (o *updateOptions) confirmConstraints(
+// confirm asks before the update switches the service off, or gives it another volume. Its results are those of Env.Agree.
+func (o *updateOptions) confirm(
 	ctx context.Context, env *command.Env, c *client.Client, name string,
 ) (context.Context, context.CancelFunc, error) {
-	var changes []switchoff.Change
-	if o.edits.fs.Changed("constraint-add") && o.switchOff.Asks(env) {
-		if s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name); err == nil {
-			if planned := s.Spec.Copy(); o.edits.apply(planned) == nil {
-				changes = append(changes, switchoff.Change{Before: &s.Spec, After: planned})
-			}
-		}
+	if !o.rollback && !o.edits.fs.Changed("constraint-add") && !o.edits.fs.Changed("mount-add") {
+		return env.Agree(ctx)
 	}
-	return o.switchOff.Confirm(ctx, env, c, changes...)
+
+	// The update itself reports invalid flags and names.
+	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
+	if err != nil {
+		return env.Agree(ctx)
+	}
+	planned := s.Spec.Copy()
+	if o.rollback && s.PreviousSpec != nil {
+		planned = s.PreviousSpec
+	} else if o.edits.apply(planned) != nil {
+		return env.Agree(ctx)
+	}
+
+	return env.Agree(ctx,
+		switchoff.Question(ctx, c, switchoff.Change{Before: &s.Spec, After: planned}),
+		volumecheck.Question(volumecheck.Replaced(&s.Spec, planned)))
 }
 
 func (o *updateOptions) editsSpec() bool {
@@ -253,7 +262,9 @@ func changeService(
 			return nil, err
 		}
 		warn(ctx, env, c, old, r.Service)
-		volumecheck.Warn(env, slices.Concat(volumecheck.Replaced(old, &r.Service.Spec), volumecheck.Dropped(old, &r.Service.Spec)))
+		for _, dropped := range volumecheck.Dropped(old, &r.Service.Spec) {
+			env.Notef("warning: %s", dropped)
+		}
 		return r.Service, nil
 	})
 }

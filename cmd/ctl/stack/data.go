@@ -56,7 +56,9 @@ func (f *files) acceptFor(
 		return nil, nil, errkind.New(errkind.Invalid, "%s", strings.Join(changes, "; ")).
 			WithHint("to keep the data, keep the volume's path, and its present name with the key \"name\"; to deploy anyway, omit --strict")
 	}
-	volumecheck.Warn(env, changes)
+	for _, dropped := range stored.droppedVolumes(r) {
+		env.Notef("warning: %s", dropped)
+	}
 	stored.warnOfUnstuck(env, r)
 	return r, stored, f.checkChanges(ctx, env, c, r, present)
 }

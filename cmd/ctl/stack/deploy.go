@@ -23,11 +23,10 @@ import (
 type deployOptions struct {
 	files
 	releaseFlags
-	atomic    bool
-	resolve   registry.PinFlag
-	auth      registry.Flag
-	wait      rollout.Wait
-	switchOff switchoff.Flag
+	atomic  bool
+	resolve registry.PinFlag
+	auth    registry.Flag
+	wait    rollout.Wait
 }
 
 func newDeploy(env *command.Env) *cobra.Command {
@@ -39,7 +38,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Long: "Deploy or update a stack from Compose files, in one transaction.\n" +
 			"Each deployment that changes something creates a release, which \"ctl stack rollback\" can deploy again.\n\n" +
 			"If another deployment creates a release while this one reads the stack, this one fails without changing anything.\n" +
-			"A deployment replaces a release that is still pending, and stops the run of an unscheduled job that it changes.\n" +
+			"A deployment replaces a release that is still pending. It asks before it stops the run of an unscheduled job.\n" +
 			"If a stack is too large for one request, its secrets and configs are stored first.\n\n" + rollout.HelpRelease + "\n\n" +
 			"With --atomic, if the release fails, the managers undo its changes in a new release.\n" +
 			"If there is no successful release, or if the rollback also fails, the services are left as they are.\n" +
@@ -59,7 +58,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.releaseFlags.addFlags(cmd.Flags())
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	o.switchOff.AddFlag(cmd.Flags())
+	env.AddYes(cmd.Flags(), volumecheck.Ask, switchoff.Ask, askStopJob)
 	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, undo its changes")
 	o.resolve.AddFlag(cmd.Flags())
 	return cmd
@@ -91,19 +90,6 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		}
 	}
 
-	ctx, cancel, err := o.switchOff.Confirm(ctx, env, c, o.specChanges(r, stored)...)
-	defer cancel()
-	if err != nil {
-		return err
-	}
-
-	keepsVolumes := o.dryRun || len(stored.changedVolumes(r)) == 0
-	ctx, cancelSecond, err := env.Agree(ctx, volumecheck.Question, keepsVolumes || o.switchOff.Yes())
-	defer cancelSecond()
-	if err != nil {
-		return err
-	}
-
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err
 	}
@@ -117,9 +103,13 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := stage(ctx, env, c, r); err != nil {
 		return err
 	}
-	if err := o.checkRuns(ctx, env, c, r); err != nil {
+
+	ctx, cancel, err := o.confirm(ctx, env, c, r, stored)
+	defer cancel()
+	if err != nil {
 		return err
 	}
+
 	done, err := c.Stacks().Deploy(ctx, r)
 	if err != nil {
 		return err
@@ -133,17 +123,6 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)
-}
-
-// specChanges returns what a deployment does to the specs of its services. A dry run does nothing.
-func (o *deployOptions) specChanges(r *holdfast.DeployRequest, stored specs) (changes []switchoff.Change) {
-	if o.dryRun {
-		return nil
-	}
-	for i := range r.Services {
-		changes = append(changes, switchoff.Change{Before: stored.named(&r.Services[i]), After: &r.Services[i]})
-	}
-	return changes
 }
 
 // releaseFlags are the flags that deploy and rollback share.

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )
@@ -92,6 +93,7 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err != nil {
 		return nil, err
 	}
+	env.Warn(volumecheck.Question(stored.changedVolumes(r)))
 	o.resolve.Strict = o.strict
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return nil, err

@@ -30,7 +30,6 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.strict, "strict", false,
 		"fail instead of printing a warning if a key in the files has no effect, if YAML changes an unquoted value, "+
 			"if an env file is not UTF-8, if the name or the path of a volume changes, "+
-			"if a task would leave its local volumes, if a running job would be stopped, "+
 			"if a change would not take effect, or if a registry cannot be asked for a digest; later releases may refuse more")
 }
 

@@ -18,9 +18,8 @@ import (
 
 type rollbackOptions struct {
 	releaseFlags
-	to      uint64
-	wait    rollout.Wait
-	confirm command.Confirm
+	to   uint64
+	wait rollout.Wait
 }
 
 func newRollback(env *command.Env) *cobra.Command {
@@ -40,7 +39,7 @@ func newRollback(env *command.Env) *cobra.Command {
 	}
 	o.addFlags(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	o.confirm.AddFlag(cmd.Flags())
+	env.AddYes(cmd.Flags(), command.AskSwarm, volumecheck.Ask, askStopJob)
 	cmd.Flags().Uint64Var(&o.to, "to", 0, "`NUMBER` of the release to roll back to")
 	return cmd
 }
@@ -73,22 +72,23 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 	}
 
 	// If the dry run fails, the rollback says why.
-	var replaced []string
+	var questions []command.Question
 	if planned, failure := rollback(ctx, true); failure == nil {
-		if replaced, err = volumecheck.InRollback(ctx, c, name, o.to, planned); err != nil {
+		if questions, err = o.questions(ctx, c, name, planned); err != nil {
 			return err
 		}
 	}
-	ctx, cancel, err := volumecheck.Confirm(ctx, env, replaced, o.dryRun || o.confirm.Yes())
+	if o.dryRun {
+		env.Warn(questions...)
+		return change(ctx)
+	}
+
+	ctx, cancel, err := env.Agree(ctx, questions...)
 	defer cancel()
 	if err != nil {
 		return err
 	}
-
-	if o.dryRun {
-		return change(ctx)
-	}
-	return o.confirm.Run(ctx, env, c, func(preview *command.Env) (bool, error) {
+	return env.ChangeOrConfirm(ctx, c, func(preview *command.Env) (bool, error) {
 		planned, err := rollback(ctx, true)
 		if err != nil {
 			return false, err
@@ -97,6 +97,18 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		o.explain(ctx, preview, c, name, planned, false)
 		return true, err
 	}, change)
+}
+
+// questions returns what the user must agree to before a planned rollback.
+func (o *rollbackOptions) questions(
+	ctx context.Context, c *client.Client, stack string, planned *holdfast.DeployResponse,
+) ([]command.Question, error) {
+	replaced, err := volumecheck.InRollback(ctx, c, stack, o.to, planned)
+	if err != nil {
+		return nil, err
+	}
+	stopped, err := stoppedJobs(ctx, c, stack, planned)
+	return []command.Question{volumecheck.Question(replaced), stopped}, err
 }
 
 // explain says where a rollback leads, and what it skips and keeps. withFields adds what goes back, which a dry run has shown already.

@@ -10,36 +10,24 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
-	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/task"
 )
 
 // A deployment that changes a job stops its run. If two pipelines overlap, that can leave a migration half done.
 
-// checkRuns warns if a deployment would stop the run of a job. With --strict, it refuses the deployment.
-func (f *files) checkRuns(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest) error {
-	begun, err := begunJobs(ctx, c, r.Name)
-	if err != nil || len(begun) == 0 {
-		return err
-	}
-	preview := *r
-	preview.DryRun = true
-	planned, err := c.Stacks().Deploy(ctx, &preview)
-	if err != nil {
-		return err
-	}
+const askStopJob = "stop-job"
+
+// stoppedJobs asks about the jobs whose runs a planned deployment or rollback would stop.
+func stoppedJobs(ctx context.Context, c *client.Client, stack string, planned *holdfast.DeployResponse) (command.Question, error) {
+	q := command.Question{Name: askStopJob, Prompt: "Stop the run?", WayOut: "to let a run end first: ctl service wait JOB"}
+	begun, err := begunJobs(ctx, c, stack)
 	for _, change := range planned.Changes {
-		if !slices.Contains(begun, change.ID) || !replacesTasks(change) {
-			continue
+		if slices.Contains(begun, change.ID) && replacesTasks(change) {
+			q.Causes = append(q.Causes, "the job "+change.Name+" is running, and the new release stops it")
 		}
-		if f.strict {
-			return errkind.New(errkind.Refused, "is running, and the deployment would stop it").On("job", change.Name).
-				WithHint("deploy again when the run has ended; to stop the run, omit --strict")
-		}
-		env.Notef("warning: the job %s is running, and the deployment stops it", change.Name)
 	}
-	return nil
+	return q, err
 }
 
 // begunJobs returns the IDs of a stack's jobs without a schedule whose runs go on, and may have started a container.

@@ -62,6 +62,7 @@ type Env struct {
 	quiet        bool
 	local        bool
 	debug        bool
+	answered     []string // the names of the questions that --yes answers
 }
 
 // AddFlags adds the global flags.

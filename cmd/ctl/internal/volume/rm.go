@@ -15,8 +15,10 @@ import (
 	"holdfast/internal/terminal/cli"
 )
 
+const askDelete = "delete-data"
+
 func newRm(env *command.Env) *cobra.Command {
-	var force, purge, yes bool
+	var force, purge bool
 	cmd := verbs.NewRmBy(env, kinds.Volume(), func(ctx context.Context, c *client.Client, id string) error {
 		if !purge {
 			_, err := c.Control().RemoveVolume(ctx, &api.RemoveVolumeRequest{VolumeID: id, Force: force})
@@ -29,7 +31,7 @@ func newRm(env *command.Env) *cobra.Command {
 		if force && purge {
 			return cli.Usagef("--force and --purge cannot be used together")
 		}
-		if !force && !yes {
+		if !force && !env.IsAnswered(askDelete) {
 			if err := confirmDeletion(cmd.Context(), env, names); err != nil {
 				return err
 			}
@@ -45,20 +47,17 @@ With --force, the managers only forget the volume, even if it is in use, and do 
 The data and the attachments then remain in the storage system, where you must remove them yourself.`
 	cmd.Flags().BoolVarP(&force, "force", "f", false, "only forget the volume: do not call its driver, and do not delete its data")
 	cmd.Flags().BoolVar(&purge, "purge", false, "also delete all versions of the object immediately, so that it cannot be restored")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "delete the data without a confirmation or a warning")
+	env.AddYes(cmd.Flags(), askDelete)
 	return cmd
 }
 
-// confirmDeletion only warns if there is no terminal, so that scripts keep working.
 func confirmDeletion(ctx context.Context, env *command.Env, names []string) error {
 	volumes := "the volume "
 	if len(names) > 1 {
 		volumes = "the volumes "
 	}
 	volumes += cli.Clean(strings.Join(names, ", "))
-	if env.Streams.InIsTerminal() {
-		return env.Ask(ctx, "Delete all data in "+volumes+"? This cannot be undone.", false)
-	}
-	env.Notef("warning: this deletes all data in %s", volumes)
-	return nil
+	return env.Ask(ctx, command.Question{
+		Name: askDelete, Causes: []string{"this deletes all data in " + volumes}, IsRemoval: true, Prompt: "This cannot be undone. Continue?",
+	})
 }

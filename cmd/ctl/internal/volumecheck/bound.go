@@ -16,6 +16,12 @@ import (
 	"holdfast/internal/orchestration/task"
 )
 
+// These are the names of the questions about tasks that are bound to their data.
+const (
+	AskStop      = "stop-tasks"
+	AskLeaveData = "leave-data"
+)
+
 // BoundTo describes each task of a service that cannot leave a node, because that has its data. A job's task ends by itself.
 func BoundTo(ctx context.Context, c *client.Client, n *api.Node) (bound []string, _ error) {
 	tasks, err := command.FindAs[*api.Task](ctx, c, kinds.Task(), holdfast.Selector{NodeIDs: []string{n.ID}})

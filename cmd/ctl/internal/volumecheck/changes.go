@@ -1,6 +1,6 @@
 // Package volumecheck finds the changes that would hide the data of a service, or stop it, so that ctl and the web UI can ask first.
 //
-//	ctx, cancel, err := volumecheck.Confirm(ctx, env, volumecheck.Replaced(old, spec), yes)
+//	ctx, cancel, err := env.Agree(ctx, volumecheck.Question(volumecheck.Replaced(old, spec)))
 //	defer cancel()
 //
 // The managers keep each task with its volumes. But they cannot know whether another volume at the same path is what the user means.
@@ -24,8 +24,8 @@ import (
 	"holdfast/internal/orchestration/specwarn"
 )
 
-// Question is what a user is asked about the results of Replaced.
-const Question = "Start on the other volumes, without the present data?"
+// Ask is the name of the question about the results of Replaced.
+const Ask = "other-volume"
 
 // Replaced describes each mount path at which a spec has another volume in the place of one with data. old may be nil.
 func Replaced(old, spec *api.ServiceSpec) (changes []string) {
@@ -124,15 +124,9 @@ func mayChangeMounts(planned *holdfast.DeployResponse, s *api.Service) bool {
 	})
 }
 
-// Warn prints the results of Replaced or Dropped.
-func Warn(env *command.Env, changes []string) {
-	for _, change := range changes {
-		env.Notef("warning: %s", change)
+// Question asks about the results of Replaced.
+func Question(changes []string) command.Question {
+	return command.Question{
+		Name: Ask, Causes: changes, Prompt: "Start on the other volumes, without the present data?",
 	}
-}
-
-// Confirm prints the results of Replaced, and fails unless the user agrees. Its other results are those of Env.AskMidway.
-func Confirm(ctx context.Context, env *command.Env, changes []string, yes bool) (context.Context, context.CancelFunc, error) {
-	Warn(env, changes)
-	return env.Agree(ctx, Question, yes || len(changes) == 0)
 }

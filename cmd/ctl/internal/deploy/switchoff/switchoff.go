@@ -1,20 +1,11 @@
-// Package switchoff asks before a constraint stops a global service on all nodes.
+// Package switchoff asks before a constraint stops a global service on all nodes, since such a constraint is usually a typing error.
 //
-//	var f switchoff.Flag
-//	f.AddFlag(cmd.Flags())
-//	…
-//	ctx, cancel, err := f.Confirm(ctx, env, c, switchoff.Change{Before: &stored.Spec, After: spec})
+//	ctx, cancel, err := env.Agree(ctx, switchoff.Question(ctx, c, switchoff.Change{Before: &stored.Spec, After: spec}))
 //	defer cancel()
-//
-// Such a constraint is usually a typing error. But scripts switch services off that way, so only a user at a terminal is asked.
 package switchoff
 
 import (
 	"context"
-	"fmt"
-	"strings"
-
-	"github.com/spf13/pflag"
 
 	"holdfast/api"
 	"holdfast/client"
@@ -22,39 +13,21 @@ import (
 	"holdfast/internal/orchestration/specwarn"
 )
 
-// Flag is --yes.
-type Flag struct{ yes bool }
+// Ask is the name of the question.
+const Ask = "no-node"
 
 // Change is a planned change of a service's spec. Before is nil for a new service.
 type Change struct{ Before, After *api.ServiceSpec }
 
-// AddFlag adds --yes.
-func (f *Flag) AddFlag(fs *pflag.FlagSet) {
-	fs.BoolVarP(&f.yes, "yes", "y", false, "do not ask for confirmation")
-}
-
-// Yes reports whether --yes was given.
-func (f *Flag) Yes() bool { return f.yes }
-
-// Asks reports whether Confirm would ask about a change that switches a service off.
-func (f *Flag) Asks(env *command.Env) bool { return !f.yes && env.Streams.InIsTerminal() }
-
-// Confirm fails if some changes would switch a service off, and the user declines. Its other results are those of Env.AskMidway.
-func (f *Flag) Confirm(
-	ctx context.Context, env *command.Env, c *client.Client, changes ...Change,
-) (context.Context, context.CancelFunc, error) {
-	var names []string
+// Question asks about the changes that would switch a service off.
+func Question(ctx context.Context, c *client.Client, changes ...Change) command.Question {
+	q := command.Question{Name: Ask, Prompt: "Stop the tasks on all nodes?"}
 	for _, change := range changes {
-		if f.Asks(env) && change.switchesOff(ctx, c) {
-			names = append(names, change.After.Annotations.Name)
+		if change.switchesOff(ctx, c) {
+			q.Causes = append(q.Causes, "no node meets the new constraints of "+change.After.Annotations.Name+", so all its tasks stop")
 		}
 	}
-	if len(names) == 0 {
-		return ctx, func() {}, nil
-	}
-
-	const question = "No node meets the new constraints of %s. Stop the tasks on all nodes?"
-	return env.AskMidway(ctx, fmt.Sprintf(question, strings.Join(names, " and ")))
+	return q
 }
 
 // switchesOff reports whether a global service had a node, and loses the last one. A replicated service keeps its old tasks instead.

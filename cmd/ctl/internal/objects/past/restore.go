@@ -29,7 +29,7 @@ func NewRestore(env *command.Env, k *kinds.Kind, after AfterRestore) *cobra.Comm
 		after.Run = env.Run
 	}
 
-	r, confirm := &holdfast.Restore{Kind: k.Number}, &command.Confirm{}
+	r := &holdfast.Restore{Kind: k.Number}
 	cmd := &cobra.Command{
 		Use:   "restore [flags] NAME|ID",
 		Short: "Restore a removed " + k.Noun + " or an earlier version",
@@ -39,7 +39,7 @@ func NewRestore(env *command.Env, k *kinds.Kind, after AfterRestore) *cobra.Comm
 		Example: fmt.Sprintf("  ctl %[1]s restore %[2]s\n  ctl %[1]s restore %[2]s --version 3", k.Noun, usage.ExampleOf(k)),
 		Args:    usage.ExactArgs(1),
 		RunE: after.Run(func(ctx context.Context, c *client.Client, args []string) error {
-			err := RunRestore(ctx, env, c, k, r, confirm, args[0])
+			err := RunRestore(ctx, env, c, k, r, args[0])
 			if err != nil {
 				return explainReplacement(ctx, c, k, r, args[0], err)
 			}
@@ -49,28 +49,30 @@ func NewRestore(env *command.Env, k *kinds.Kind, after AfterRestore) *cobra.Comm
 			return nil
 		}),
 	}
-	confirm.AddFlag(cmd.Flags())
+	questions := []string{command.AskSwarm}
+	if k.Number == holdfast.Kind_KIND_SERVICE {
+		questions = append(questions, volumecheck.Ask)
+	}
+	env.AddYes(cmd.Flags(), questions...)
 	cmd.Flags().Var((*VersionNumber)(&r.Number), "version",
 		"`NUMBER` of the version to restore (default: the last version before the current one)")
 	return cmd
 }
 
 // RunRestore restores the object that has or had a name or ID.
-func RunRestore(
-	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, confirm *command.Confirm, arg string,
-) error {
+func RunRestore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
 	var err error
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return err
 	}
-	ctx, cancel, err := volumecheck.Confirm(ctx, env, replacedVolumes(ctx, c, r), confirm.Yes())
+	ctx, cancel, err := env.Agree(ctx, volumecheck.Question(replacedVolumes(ctx, c, r)))
 	defer cancel()
 	if err != nil {
 		return err
 	}
 
 	explains := env.HumanOutput() && !r.Rollback
-	return confirm.Run(ctx, env, c, func(preview *command.Env) (bool, error) {
+	return env.ChangeOrConfirm(ctx, c, func(preview *command.Env) (bool, error) {
 		explains = false
 		return showRestore(ctx, preview, c, k, r, arg)
 	}, func(ctx context.Context) error {

@@ -53,7 +53,7 @@ func PlanRollback(ctx context.Context, env *command.Env, c *client.Client, r *ho
 	if !isExplained(r, after) {
 		warnOfFailedVersion(ctx, env, c, after, number)
 	}
-	volumecheck.Warn(env, volumecheck.Replaced(&before.Spec, &after.Spec))
+	env.Warn(volumecheck.Question(volumecheck.Replaced(&before.Spec, &after.Spec)))
 	return after, PrintRollbackPlan(env, before, after, number)
 }
 

@@ -138,7 +138,7 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 	p.Title, p.Note, p.Back = title+nodeName(n), note, address("node", "id", n.ID)
 	p.args = []string{"node", action, n.ID} // hostnames need not be unique
 	if len(p.AboutData) > 0 {
-		next.Spec.Drain.StopBoundTasks, p.args = true, append(p.args, "--yes")
+		next.Spec.Drain.StopBoundTasks, p.args = true, append(p.args, "--yes="+volumecheck.AskStop)
 		p.Note += " The tasks that cannot leave their data are stopped until the node is active again."
 	}
 	p.run = func(ctx context.Context) error {
