@@ -3777,7 +3777,8 @@ type Release_Object struct {
 	ID string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// The name of the object, which cannot be looked up once the object is removed.
 	ObjectName string `protobuf:"bytes,2,opt,name=object_name,json=objectName,proto3" json:"object_name,omitempty"`
-	// The name of the object in the request. Empty if the request declares it as external.
+	// The name of the object in the request. Empty if the request declares it as external, or if the object has the request's data, but a
+	// rotation has replaced it. In that case, object_name is the name in the request.
 	Name             string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	XXX_unrecognized []byte `json:"-"`
 }

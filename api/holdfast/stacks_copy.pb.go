@@ -114,6 +114,31 @@ func (m *DeployResponse) CopyInto(c *DeployResponse) {
 			c.Kept[i] = m.Kept[i].Copy()
 		}
 	}
+	c.KeptRotations = slices.Clone(m.KeptRotations)
+	c.UndoneRotations = slices.Clone(m.UndoneRotations)
+	if m.Collisions != nil {
+		c.Collisions = make([]*NameCollision, len(m.Collisions))
+		for i := range m.Collisions {
+			c.Collisions[i] = m.Collisions[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *NameCollision) Copy() *NameCollision {
+	if m == nil {
+		return nil
+	}
+	c := new(NameCollision)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *NameCollision) CopyInto(c *NameCollision) {
+	*c = *m
+	c.Services = slices.Clone(m.Services)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

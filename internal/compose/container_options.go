@@ -1,7 +1,6 @@
 package compose
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -13,52 +12,32 @@ import (
 	"holdfast/api"
 )
 
-// This file converts the keys that docker stack deploy does not apply, although the spec of a service can express them. A file must opt in,
-// because its next deployment would otherwise change the containers. For the same reason, the switch must never cover more keys.
+// This file converts the keys that docker stack deploy does not apply, although the spec of a service can express them.
 
-const (
-	// containerOptionsKey is the top-level switch. docker ignores keys that begin with x-.
-	containerOptionsKey = "x-holdfast-container-options"
+// containerOptionsKey is a top-level switch, which turns these keys off if it is false. docker ignores keys that begin with x-.
+const containerOptionsKey = "x-holdfast-container-options"
 
-	noNewPrivileges = "no-new-privileges"
-)
-
-// containerOptions returns the keys of a service that need the switch.
+// containerOptions returns the keys of a service that the switch turns off.
 func containerOptions() []string { return []string{"group_add", "security_opt", "shm_size", "tmpfs"} }
 
-// pruneUnsupported removes and reports all keys that have no effect. The switch stays in the model only if it is on.
+// pruneUnsupported removes and reports all keys that have no effect. It fails if one of them must not be ignored.
 func pruneUnsupported(model map[string]any, rep *report) error {
 	var f firstError
-	optsIn := extension{&f, containerOptionsKey, model[containerOptionsKey]}.boolean()
+	checkRefused(&f, model)
 
-	supported := supportedKeys()
-	if optsIn {
-		supported[containerOptionsKey] = nil
-		for _, key := range containerOptions() {
-			supported["services"][anyKey][key] = nil
-		}
-	} else {
+	if value := (extension{&f, containerOptionsKey, model[containerOptionsKey]}); value.text() != "" && !value.boolean() {
 		dropContainerOptions(model, rep)
 	}
-
-	supported.prune(model, "", rep.ignored)
+	supportedKeys().prune(model, "", rep.ignored)
 	return f.err
 }
 
-// dropContainerOptions removes the keys that the switch would apply, with a warning that names it.
 func dropContainerOptions(model map[string]any, rep *report) {
 	for name, service := range mappings(model, "services") {
 		for _, key := range containerOptions() {
-			value, wouldApply := service[key]
-			what := "it"
-			if key == "security_opt" {
-				what = noNewPrivileges
-				wouldApply = strings.Contains(fmt.Sprint(value), noNewPrivileges)
-			}
-
-			if wouldApply {
+			if _, isSet := service[key]; isSet {
 				delete(service, key)
-				rep.ignoredWithRemedy("services."+name+"."+key, fmt.Sprintf(`to apply %s, add "%s: true" at the top level`, what, containerOptionsKey))
+				rep.ignoredBecause("services."+name+"."+key, containerOptionsKey+" is false")
 			}
 		}
 	}
@@ -68,15 +47,12 @@ func dropContainerOptions(model map[string]any, rep *report) {
 func (c *converter) applyContainerOptions(f *firstError, at string, s types.ServiceConfig, spec *api.ContainerSpec) {
 	spec.Groups = s.GroupAdd
 
-	if c.forbidsNewPrivileges(f, at, s.SecurityOpt) {
-		spec.Privileges = cmp.Or(spec.Privileges, &api.Privileges{})
-		spec.Privileges.NoNewPrivileges = true
-	}
+	spec.Privileges = c.withSecurityOptions(f, at, s.SecurityOpt, spec.Privileges)
 
 	var tmpfs []*api.Mount
 	for i, entry := range s.Tmpfs {
 		at := fmt.Sprintf("%s.tmpfs[%d]", at, i)
-		if m := tmpfsMount(extension{f, at, entry}); c.checkTargetIsFree(at, m.Target, spec.Mounts) {
+		if m := c.tmpfsMount(extension{f, at, entry}); c.checkTargetIsFree(at, m.Target, spec.Mounts) {
 			// Override files append to the list, so the last entry for a target wins.
 			tmpfs = append(slices.DeleteFunc(tmpfs, hasTarget(m.Target)), m)
 		}
@@ -104,22 +80,8 @@ func hasTarget(target string) func(*api.Mount) bool {
 	return func(m *api.Mount) bool { return path.Clean(m.Target) == path.Clean(target) }
 }
 
-// forbidsNewPrivileges reads security_opt, and reports its other entries as ignored.
-func (c *converter) forbidsNewPrivileges(f *firstError, at string, options []string) (forbids bool) {
-	for i, option := range options {
-		at := fmt.Sprintf("%s.security_opt[%d]", at, i)
-		name, value, hasValue := strings.Cut(strings.Replace(option, ":", "=", 1), "=")
-		if name != noNewPrivileges {
-			c.report.ignored(at)
-			continue
-		}
-		forbids = !hasValue || extension{f, at, value}.boolean()
-	}
-	return forbids
-}
-
 // tmpfsMount converts an entry of the form PATH[:OPTION,…].
-func tmpfsMount(entry extension) *api.Mount {
+func (c *converter) tmpfsMount(entry extension) *api.Mount {
 	target, list, _ := strings.Cut(entry.text(), ":")
 	if !path.IsAbs(target) {
 		entry.fail("must be an absolute path")
@@ -144,6 +106,8 @@ func tmpfsMount(entry extension) *api.Mount {
 				entry.fail("%q is not an octal mode such as 1777", value)
 			}
 			options.Mode = uint32(mode)
+		case "uid", "gid", "suid", "dev", "noatime", "relatime": // without them, the container can only do less
+			c.report.ignored(entry.path + "." + name)
 		default:
 			entry.fail("services do not support the option %q: use size, mode, ro, rw, exec, noexec, nosuid or nodev", name)
 		}

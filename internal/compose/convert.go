@@ -18,8 +18,9 @@ type converter struct {
 	model   map[string]any // the merged files, for values that the types of project do not represent exactly
 	report  *report
 
-	usedNetworks map[string]bool // by key, the networks that services are attached to
-	usedVolumes  map[string]bool // by key, the volumes that services mount
+	usedNetworks    map[string]bool // by key, the networks that services are attached to
+	usedVolumes     map[string]bool // by key, the volumes that services mount
+	usesHostNetwork bool            // a service has it as its network_mode
 }
 
 func newConverter(stack string, project *types.Project, model map[string]any, rep *report) *converter {

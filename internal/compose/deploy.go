@@ -2,7 +2,6 @@ package compose
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -27,7 +26,7 @@ func (c *converter) deploy(path, key string, s types.ServiceConfig, d types.Depl
 	spec.Task.Restart = c.restart(&f, key, s.Restart, d.RestartPolicy)
 	spec.Task.Placement = placement(&f, path, d.Placement)
 	c.serviceLabels(&f, path, spec)
-	spec.Task.Resources = c.resources(&f, key, d.Resources)
+	spec.Task.Resources = c.resources(&f, key, s, d.Resources)
 	spec.DependsOn = c.dependencies(&f, "services."+key, s.DependsOn)
 	return f.err
 }
@@ -95,9 +94,8 @@ func rollout(f *firstError, path string, u *types.UpdateConfig) *api.UpdateConfi
 	return spec
 }
 
-// restart converts deploy.restart_policy or, if there is none, the older restart. "restart: no"
-// is ignored, as in Docker's stacks: the service then has no policy, and its tasks are restarted. But if others wait until
-// the service is complete, it is not started again after that.
+// restart converts deploy.restart_policy or, if there is none, the older restart. If others wait until the service is complete, it is by
+// default not started again after that.
 func (c *converter) restart(f *firstError, key, old string, p *types.RestartPolicy) *api.RestartPolicy {
 	path := "services." + key + ".restart"
 	if p != nil {
@@ -134,11 +132,7 @@ func (c *converter) restart(f *firstError, key, old string, p *types.RestartPoli
 		}
 		return nil
 	case "no":
-		if c.endsByItself(key) {
-			return &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
-		}
-		c.report.ignoredBecause(path, "set deploy.restart_policy.condition to none instead")
-		return nil
+		return &api.RestartPolicy{Condition: api.RestartPolicy_NONE}
 	case "always", "unless-stopped":
 		return &api.RestartPolicy{Condition: api.RestartPolicy_ANY, MaxAttempts: attempts}
 	case "on-failure":
@@ -146,38 +140,4 @@ func (c *converter) restart(f *firstError, key, old string, p *types.RestartPoli
 	}
 	f.fail("%s: %q is not one of always, no, on-failure, unless-stopped", path, policy)
 	return nil
-}
-
-// resources converts deploy.resources, except for limits.pids, which belongs to the container.
-func (c *converter) resources(f *firstError, key string, r types.Resources) *api.ResourceRequirements {
-	limits := c.amounts(f, key, "limits", r.Limits)
-	reservations := c.amounts(f, key, "reservations", r.Reservations)
-	if limits == nil && reservations == nil {
-		return nil
-	}
-	return &api.ResourceRequirements{Limits: limits, Reservations: reservations}
-}
-
-func (c *converter) amounts(f *firstError, key, which string, r *types.Resource) *api.Resources {
-	if r == nil {
-		return nil
-	}
-	path := fmt.Sprintf("services.%s.deploy.resources.%s", key, which)
-	spec := &api.Resources{
-		NanoCPUs:    f.nanoCPUs(path+".cpus", c.raw("services", key, "deploy", "resources", which, "cpus")),
-		MemoryBytes: f.bytes(path+".memory", r.MemoryBytes),
-	}
-	if r.Pids < 0 {
-		f.fail("%s.pids: %d is negative", path, r.Pids)
-	}
-	for _, generic := range r.GenericResources {
-		if d := generic.DiscreteResourceSpec; d != nil {
-			spec.Generic = append(spec.Generic, &api.GenericResource{
-				Resource: &api.GenericResource_DiscreteResourceSpec{
-					DiscreteResourceSpec: &api.DiscreteGenericResource{Kind: d.Kind, Value: d.Value},
-				},
-			})
-		}
-	}
-	return spec
 }

@@ -23,9 +23,6 @@ func (c *converter) effective() (string, error) {
 		return "", err
 	}
 	var out strings.Builder
-	if c.raw(containerOptionsKey) != nil {
-		out.WriteString(containerOptionsKey + ": true\n")
-	}
 	for _, name := range []string{"services", "networks", "volumes", "secrets", "configs"} {
 		section, ok := sections[name].(map[string]any)
 		if !ok || len(section) == 0 {
@@ -86,6 +83,9 @@ func (c *converter) tidyService(key string, service map[string]any) {
 	}
 	deploy := mapping(service, "deploy")
 	// compose-go stores these with too little precision.
+	if cpus := c.raw("services", key, "cpus"); cpus != nil {
+		service["cpus"] = cpus
+	}
 	for _, which := range []string{"limits", "reservations"} {
 		if cpus := c.raw("services", key, "deploy", "resources", which, "cpus"); cpus != nil {
 			mapping(deploy, "resources", which)["cpus"] = fmt.Sprint(cpus)

@@ -201,7 +201,6 @@ networks:
 		"networks.unused: ignored: no service uses it",
 		"services.debug: skipped: none of its profiles is selected (debug)",
 		"variable C is not set: services.web.environment lists it without a value",
-		"variable MISSING is not set: using an empty string",
 	}
 	if diff := cmp.Diff(wantWarnings, result.Warnings); diff != "" {
 		t.Errorf("warnings (-want +got):\n%s", diff)

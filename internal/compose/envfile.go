@@ -3,13 +3,11 @@ package compose
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"regexp"
 	"slices"
 	"sort"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"holdfast/internal/host/textfile"
@@ -126,80 +124,4 @@ func includedEnvFault(name, message string, environment map[string]string) error
 		return fmt.Errorf("env file: %s: %w", name, err)
 	}
 	return fmt.Errorf("env file: %s: %s", name, envFault(message))
-}
-
-// readServiceFiles adds the variables of env_file and the labels of label_file to the services.
-// Variables and labels of the service itself take precedence, and later files over earlier ones.
-func readServiceFiles(project *types.Project, pass *passing) error {
-	for _, key := range sortedKeys(project.Services) {
-		s := project.Services[key]
-		variables, err := pass.variables(key, s.Environment, func(env lookUp) (types.Mapping, error) {
-			return readEnvFilesOf(key, s.EnvFiles, env)
-		})
-		if err != nil {
-			return err
-		}
-		labels := types.Labels{}
-		for i, name := range s.LabelFiles {
-			found, err := readLines(name, types.Mapping{}.Resolve)
-			if err != nil {
-				return fmt.Errorf("services.%s.label_file[%d]: %w", key, i, err)
-			}
-			maps.Copy(labels, found)
-		}
-		maps.Copy(labels, s.Labels)
-		s.Environment, s.Labels, s.EnvFiles, s.LabelFiles = variables, labels, nil, nil
-		project.Services[key] = s
-	}
-	return nil
-}
-
-// readEnvFilesOf returns the variables in the env files of a service.
-func readEnvFilesOf(service string, files []types.EnvFile, env lookUp) (types.Mapping, error) {
-	variables := types.Mapping{}
-	for i, f := range files {
-		at := fmt.Sprintf("services.%s.env_file[%d]", service, i)
-		if f.Format != "" && f.Format != "raw" {
-			return nil, fmt.Errorf("%s.format: %q is not supported, only raw is", at, f.Format)
-		}
-		found, err := readLines(f.Path, env)
-		if err != nil && (bool(f.Required) || !errors.Is(err, fs.ErrNotExist)) {
-			return nil, fmt.Errorf("%s: %w", at, err)
-		}
-		maps.Copy(variables, found)
-	}
-	return variables, nil
-}
-
-// readLines reads lines of the form KEY=VALUE like `docker stack deploy`: quotes, $ and # are
-// part of the value. A KEY without a value gets the value from the environment, or is left out.
-// Errors do not show the line, which may be a password.
-func readLines(name string, env func(string) (string, bool)) (map[string]string, error) {
-	text, err := textfile.Read(name)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]string{}
-	for i, line := range strings.Split(text, "\n") {
-		if !utf8.ValidString(line) {
-			return nil, fmt.Errorf("%s: line %d: invalid UTF-8; save the file as UTF-8", name, i+1)
-		}
-		line = strings.TrimLeftFunc(line, unicode.IsSpace)
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		key, value, given := strings.Cut(line, "=")
-		if key == "" || strings.ContainsAny(key, " \t") {
-			return nil, fmt.Errorf("%s: line %d: expected KEY=VALUE, but the key is empty or contains whitespace", name, i+1)
-		}
-		if value == "" {
-			if inherited, ok := env(key); ok {
-				value = inherited
-			} else if !given {
-				continue
-			}
-		}
-		found[key] = value
-	}
-	return found, nil
 }

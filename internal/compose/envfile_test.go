@@ -42,12 +42,12 @@ var dockerEnvFiles = []struct {
 	{name: "not UTF-8", file: "K=1\nL=canary\xff", bad: "line 2: invalid UTF-8"},
 }
 
-func TestEnvFileLikeDocker(t *testing.T) {
+func TestRawEnvFileLikeDocker(t *testing.T) {
 	for _, test := range dockerEnvFiles {
 		t.Run(test.name, func(t *testing.T) {
 			dir := t.TempDir()
 			writeFile(t, dir, "f.env", test.file)
-			env, err := serviceEnv(t, dir, "env_file: f.env")
+			env, err := serviceEnv(t, dir, "env_file: [{path: f.env, format: raw}]")
 			if test.bad != "" {
 				if err == nil || !strings.Contains(err.Error(), "f.env: "+test.bad) || strings.Contains(err.Error(), "canary") {
 					t.Errorf("error %v, want %s", err, test.bad)
@@ -61,6 +61,35 @@ func TestEnvFileLikeDocker(t *testing.T) {
 				t.Errorf("(-docker +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+func TestEnvFileLosesQuotesAndComments(t *testing.T) {
+	for file, want := range map[string]string{
+		`K="a b"`:                     "K=a b",
+		`K='a "b" $c' # d`:            `K=a "b" $c`,
+		`K= "a # b"`:                  "K=a # b",
+		"K=a b \t# c":                 "K=a b",
+		"K=#a\nL=b#":                  "K=#a|L=b#",
+		"K= # a":                      "K=",
+		`K=""`:                        "K=",
+		`K=$2y$05$abc`:                "K=$2y$05$abc",
+		`K="a\nb \"c\""`:              `K=a\nb "c"`,
+		`K="C:\data\"`:                `K=C:\data\`,
+		`K="-Da" -Db`:                 `K="-Da" -Db`,
+		`K=it's`:                      "K=it's",
+		"K=\"a\n\n # b\nc=\"\nL=1":    "K=a\n\n # b\nc=|L=1",
+		"\uFEFFK='a\r\nb'\r\nL=1\r\n": "K=a\nb|L=1",
+		"L=1\nK=\"canary":             "line 2: a quote is not closed",
+		"K=\"canary\nL=\"b\"":         "line 1: a quote is not closed",
+	} {
+		dir := t.TempDir()
+		writeFile(t, dir, "f.env", file)
+		env, err := serviceEnv(t, dir, "env_file: f.env")
+		isRefused := err != nil && strings.Contains(err.Error(), want) && !strings.Contains(err.Error(), "canary")
+		if !isRefused && (err != nil || strings.Join(env, "|") != want) {
+			t.Errorf("%q: got %q, %v, want %q", file, env, err, want)
+		}
 	}
 }
 

@@ -14,6 +14,7 @@ func loadText(t testing.TB, text string, env ...string) (*Result, error) {
 	dir := t.TempDir()
 	writeFile(t, dir, "data.txt", "from a file")
 	writeFile(t, dir, "vars.env", "FROM_FILE=1\nBOTH=file\n")
+	writeFile(t, dir, "profile.json", "{\n  \"a\": 1\n}\n")
 	writeFile(t, dir, "my.labels", "from.file=yes\n")
 	writeFile(t, dir, "bad.env", "A=1\nPASSWORD canary\n")
 	return Load(t.Context(), Options{
@@ -80,7 +81,20 @@ var keyTests = []struct{ key, file, want string }{
 	{"services.*.restart", web(`restart: unless-stopped`), `"restart":{"condition":"ANY"}`},
 	{"services.*.restart", web(`restart: "on-failure:3"`), `"restart":{"condition":"ON_FAILURE","maxAttempts":"3"}`},
 	{"services.*.restart", web(`restart: on-failure`), `"restart":{"condition":"ON_FAILURE"}`},
-	{"services.*.network_mode", web(`network_mode: none`), `"image":"nginx","labels":{"com.docker.stack.namespace":"s"}}}}]}`},
+	{"services.*.restart", web(`restart: "no"`), `"restart":{}`},
+	{"services.*.network_mode", web(`network_mode: host`), `"networks":[{"target":"host"}]`},
+	{"services.*.network_mode", web(`network_mode: host`), `"externalNetworks":["host"]`},
+	{"services.*.entrypoint", web(`entrypoint: []`, `command: [sh]`), `"args":["sh"],"command":[""]`},
+	{"services.*.entrypoint", web(`entrypoint: ""`, `command: [sh]`), `"args":["sh"],"command":[""]`},
+	{"services.*.cpus", web(`cpus: 1.123456789`), `"limits":{"nanoCpus":"1123456789"}`},
+	{"services.*.mem_limit", web(`mem_limit: 1k`), `"limits":{"memoryBytes":"1024"}`},
+	{"services.*.mem_limit", web(`mem_limit: 1k`, `deploy: {resources: {limits: {cpus: 1}}}`), `"memoryBytes":"1024","nanoCpus":"1000000000"`},
+	{"services.*.pids_limit", web(`pids_limit: 9`), `"pidsLimit":"9"`},
+	{"services.*.group_add", web(`group_add: [audio]`), `"groups":["audio"]`},
+	{"services.*.security_opt", web(`security_opt: [no-new-privileges]`), `"noNewPrivileges":true`},
+	{"services.*.shm_size", web(`shm_size: 4096`), `"sizeBytes":"4096"`},
+	{"services.*.tmpfs", web(`tmpfs: /run`), `"mounts":[{"target":"/run","type":"TMPFS"}]`},
+	{"services.*.ports.host_ip", web(`ports: ["0.0.0.0:81:80", "[::]:81:80"]`), `"ports":[{"publishedPort":81,"targetPort":80}]`},
 	{"services.*.ulimits.*", web(`ulimits: {nproc: 5, nofile: {soft: 1, hard: 2}}`), `"ulimits":[{"hard":"2","name":"nofile","soft":"1"},{"hard":"5","name":"nproc","soft":"5"}]`},
 	{"services.*.ulimits.*.soft", web(`ulimits: {nofile: {soft: 1, hard: 2}}`), `"soft":"1"`},
 	{"services.*.ulimits.*.hard", web(`ulimits: {nofile: {soft: 1, hard: 2}}`), `"hard":"2"`},

@@ -22,7 +22,7 @@ type layers []layer
 
 // loadLayers loads each file alone. It returns nil for a single file. A file that cannot be loaded gives an empty layer; the error is
 // reported when the files are merged.
-func loadLayers(ctx context.Context, d types.ConfigDetails, project *projectName) layers {
+func loadLayers(ctx context.Context, d types.ConfigDetails, project *projectName, written *sources) layers {
 	if len(d.ConfigFiles) < 2 {
 		return nil
 	}
@@ -41,6 +41,7 @@ func loadLayers(ctx context.Context, d types.ConfigDetails, project *projectName
 		var document yaml.Node
 		if err == nil && yaml.Unmarshal(f.Content, &document) == nil && len(document.Content) > 0 {
 			all[i].model, all[i].root = model, document.Content[0]
+			written.restoreValues(model, written.documentsOf(f.Filename))
 		}
 	}
 	return all

@@ -61,14 +61,16 @@ type Result struct {
 	// Compose is an equivalent Compose file, merged and with variables resolved.
 	Request *holdfast.DeployRequest
 	// Warnings are sorted, one line each: variables that are not set, keys that are ignored,
-	// keys that Docker would merge differently, unquoted values that YAML changes, what JSON does
+	// keys that Docker would merge differently, what JSON does
 	// not allow in a .json file, and services that are skipped because of their profiles. They
 	// never contain the data of a secret, or a value from Env or an env file.
 	Warnings []string
 	// Ignored has the paths of the keys that are ignored, with the reason if the key alone does not explain it.
 	Ignored []string
-	// Rewritten has the paths of the unquoted values that YAML changes, such as 1.10 to 1.1.
-	Rewritten []string
+	// Unset has the places where a variable that is not set has an effect.
+	Unset []UnsetUse
+	// Skipped has the full names of the services whose profiles are not selected.
+	Skipped []string
 	// Misread has the names of the env files whose encoding changes their values.
 	Misread []string
 	// ExternalVolumes has the names of the volumes that must exist already.
@@ -77,12 +79,13 @@ type Result struct {
 	// and the files say. An existing stack may have been deployed that way. It is nil if it is the same.
 	WithStackAsProject *Result
 
-	// These are for KeepEarlierValues.
-	earlier   []earlierValue
-	converter *converter
+	// These are for KeepEarlierValues and CheckReadings.
+	rereadings []rereading
+	earlier    []earlierValue
+	converter  *converter
 }
 
-// Strict returns an error that lists all ignored keys, rewritten values and misread env files, or nil if there are none.
+// Strict returns an error that lists all ignored keys and misread env files, or nil if there are none.
 func (r *Result) Strict() error {
 	var faults, fixes []string
 	add := func(paths []string, one, several, fix string) {
@@ -97,7 +100,6 @@ func (r *Result) Strict() error {
 		fixes = append(fixes, fix)
 	}
 	add(r.Ignored, "key that would be ignored", "keys that would be ignored", "remove these keys")
-	add(r.Rewritten, "value that YAML would change", "values that YAML would change", "put these values in quotes")
 	add(r.Misread, "env file that would be misread", "env files that would be misread", "save these files as UTF-8 with LF")
 	if len(faults) == 0 {
 		return nil
@@ -137,7 +139,7 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	if err != nil {
 		return nil, err
 	}
-	files := loadLayers(ctx, details, name)
+	files := loadLayers(ctx, details, name, written)
 	model, err := merge(ctx, details, files, name, rep)
 	if err != nil {
 		return nil, written.explainMerge(err)
@@ -145,11 +147,14 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	if model["name"] == o.Stack {
 		delete(model, "name")
 	}
-	selectProfiles(model, o.Profiles, rep)
+	skipped := selectProfiles(model, o.Profiles, rep)
 	if err := pruneUnsupported(model, rep); err != nil {
 		return nil, written.explain(err)
 	}
-	written.warnOfRewrites(model, rep)
+	if err := written.checkModes(model); err != nil {
+		return nil, err
+	}
+	restored := written.restoreValues(model, written.merged)
 	written.warnOfIncludedEnvFiles(rep)
 	pass := newPassing(details, name, written)
 	project, err := decode(model, details, pass)
@@ -166,9 +171,19 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 	if req.Compose, err = c.effective(); err != nil {
 		return nil, written.explain(err)
 	}
+
+	unset := c.unsetUses(written, rep.unsets)
+	warnOfUnset(unset, rep)
+	for _, use := range pass.unpassed {
+		use.Service = c.scoped(use.Service, "")
+		unset = append(unset, use)
+	}
+	for i, key := range skipped {
+		skipped[i] = c.scoped(key, "")
+	}
 	return &Result{
-		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Rewritten: distinct(rep.rewrites), Misread: distinct(rep.envFiles),
-		ExternalVolumes: c.externalVolumes(), earlier: pass.earlier, converter: c,
+		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Unset: unset, Skipped: skipped, Misread: distinct(rep.envFiles),
+		ExternalVolumes: c.externalVolumes(), rereadings: append(restored, pass.rereadings...), earlier: pass.earlier, converter: c,
 	}, nil
 }
 

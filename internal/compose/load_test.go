@@ -375,7 +375,7 @@ func TestSubstitute(t *testing.T) {
 		{in: "$1", err: "written $$"},
 		{in: "$(date)", err: "written $$"},
 		{in: "a$", err: "written $$"},
-		{in: "$N ${N}", want: " ", warning: "variable N is not set"},
+		{in: "$N ${N}", want: " ", warning: "N"},
 		{in: "${EMPTY-d}|${EMPTY:-d}|${N-d}|${N:-d}", want: "|d|d|d"},
 		{in: "${EMPTY+r}|${EMPTY:+r}|${N+r}|${N:+r}|${A:+r}", want: "r||||r"},
 		{in: "${EMPTY?e}", want: ""},
@@ -398,7 +398,7 @@ func TestSubstitute(t *testing.T) {
 			}
 			continue
 		}
-		warnings := strings.Join(rep.warnings(), "\n")
+		warnings := strings.Join(append(rep.warnings(), rep.unsets...), "\n")
 		if err != nil || got != test.want || !strings.Contains(warnings, test.warning) || (test.warning == "") != (warnings == "") {
 			t.Errorf("%s: %q, warnings %q, error %v; want %q, %q", test.in, got, warnings, err, test.want, test.warning)
 		}

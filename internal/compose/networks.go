@@ -17,6 +17,7 @@ const (
 	defaultNetwork       = "default" // key of the network for services without networks
 	defaultNetworkDriver = "overlay"
 	defaultIPAMDriver    = "default"
+	hostNetwork          = "host" // the name of the predefined network, and the network_mode
 )
 
 // predefined reports whether every Docker node has a network with this name. These networks do not support aliases.
@@ -24,18 +25,14 @@ func predefined(name string) bool {
 	return slices.Contains([]string{"bridge", "default", "host", "none"}, name)
 }
 
-// attachments returns the networks of a service. The default is the stack's default network. A
-// service with network_mode gets none, because the cluster has no network for these modes.
+// attachments returns the networks of a service. The default is the stack's default network.
 func (c *converter) attachments(path, key string, s types.ServiceConfig) ([]*api.NetworkAttachmentConfig, error) {
 	networks := s.Networks
 	switch {
 	case s.NetworkMode != "" && len(networks) > 0:
 		return nil, fmt.Errorf("%s: network_mode and networks cannot be used together", path)
-	case s.NetworkMode == "none":
-		return nil, nil
 	case s.NetworkMode != "":
-		c.report.ignoredBecause(path+".network_mode", "the service is not attached to any network")
-		return nil, nil
+		return c.attachmentsForMode(path+".network_mode", s.NetworkMode)
 	case len(networks) == 0:
 		networks = map[string]*types.ServiceNetworkConfig{defaultNetwork: nil}
 	}
@@ -61,6 +58,22 @@ func (c *converter) attachments(path, key string, s types.ServiceConfig) ([]*api
 		return strings.Compare(a.Target, b.Target)
 	})
 	return list, nil
+}
+
+// attachmentsForMode converts network_mode. A task without a network gets the engine's bridge, and with it a way to the outside.
+func (c *converter) attachmentsForMode(path, mode string) ([]*api.NetworkAttachmentConfig, error) {
+	switch {
+	case mode == hostNetwork:
+		c.usesHostNetwork = true
+		return []*api.NetworkAttachmentConfig{{Target: hostNetwork}}, nil
+	case mode == "none":
+		return nil, fmt.Errorf("%s: a task always has a network; to cut it off, give it only a network of its own with internal: true", path)
+	case strings.HasPrefix(mode, "service:"), strings.HasPrefix(mode, "container:"):
+		return nil, fmt.Errorf("%s: a task cannot share the network of another container, and its traffic would bypass that one; "+
+			"attach both to a network, or run both programs in one container", path)
+	}
+	c.report.ignoredBecause(path, "the service is not attached to any network")
+	return nil, nil
 }
 
 func (c *converter) networkName(key string, n types.NetworkConfig) string {
@@ -96,6 +109,9 @@ func (c *converter) networks(r *holdfast.DeployRequest) error {
 		r.Networks = append(r.Networks, spec)
 	}
 	sortBy(r.Networks, func(n *api.NetworkSpec) string { return n.Annotations.Name })
+	if c.usesHostNetwork {
+		r.ExternalNetworks = append(r.ExternalNetworks, hostNetwork)
+	}
 	r.ExternalNetworks = distinct(r.ExternalNetworks)
 	return nil
 }

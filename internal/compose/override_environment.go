@@ -41,8 +41,8 @@ func variablesOf(service map[string]any, shell types.Mapping) map[string]string 
 		if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
 			continue
 		}
-		if found, err := readLines(name, shell.Resolve); err == nil {
-			maps.Copy(all, found)
+		if found, err := readLines(name, file["format"] == "raw", shell.Resolve); err == nil {
+			maps.Copy(all, valuesOf(found))
 		}
 	}
 	var own types.MappingWithEquals

@@ -17,6 +17,9 @@ type passing struct {
 	project *projectName
 	written *sources
 	earlier []earlierValue
+
+	rereadings []rereading // the values of env files
+	unpassed   []UnsetUse  // the variables without a value that the environment lacks
 }
 
 func newPassing(details types.ConfigDetails, project *projectName, written *sources) *passing {
@@ -28,19 +31,27 @@ func newPassing(details types.ConfigDetails, project *projectName, written *sour
 	return &passing{shell: shell, project: project, written: written}
 }
 
-// variables returns the variables of a service. own are those of its key environment, and readFiles reads its env files.
-func (p *passing) variables(
-	service string, own types.MappingWithEquals, readFiles func(lookUp) (types.Mapping, error),
-) (types.MappingWithEquals, error) {
+// variables returns the variables of a service. own are those of its key environment.
+func (p *passing) variables(service string, own types.MappingWithEquals, files []types.EnvFile) (types.MappingWithEquals, error) {
 	const projectVariable = consts.ComposeProjectName
 	passesProject := false
-	inFiles, err := readFiles(func(name string) (string, bool) {
+	var passed []string
+	found, err := readEnvFilesOf(service, files, func(name string) (string, bool) {
+		passed = append(passed, name)
 		passesProject = passesProject || name == projectVariable
 		return p.shell.Resolve(name)
 	})
 	if err != nil {
 		return nil, err
 	}
+	inFiles := valuesOf(found)
+	for name, v := range found {
+		if _, isOverridden := own[name]; !isOverridden && v.raw != v.text {
+			p.rereadings = append(p.rereadings,
+				rereading{service: service, section: "environment", name: name, before: v.raw, place: v.place, remedy: rawRemedy})
+		}
+	}
+
 	passesProject = passesProject && inFiles[projectVariable] == p.shell[projectVariable] // a later file may have set it
 	if value, isListed := own[projectVariable]; isListed {
 		// compose-go has already filled in the entries of a list, with the name of its project.
@@ -57,7 +68,14 @@ func (p *passing) variables(
 			p.earlier = append(p.earlier, earlierValue{service: service, name: name, value: p.shell[name], isEmptyInFile: true})
 		}
 	}
-	return inFiles.ToMappingWithEquals().OverrideBy(own.Resolve(p.shell.Resolve)), nil
+
+	all := inFiles.ToMappingWithEquals().OverrideBy(own.Resolve(p.shell.Resolve))
+	for _, name := range distinct(append(passed, sortedKeys(all)...)) {
+		if all[name] == nil {
+			p.unpassed = append(p.unpassed, UnsetUse{Variable: name, Service: service, Field: envField + "[" + name + "]", IsOptional: true})
+		}
+	}
+	return all, nil
 }
 
 // lookUp returns a variable of the environment, and whether it is set.

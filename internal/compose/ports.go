@@ -3,6 +3,7 @@ package compose
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,6 +58,9 @@ func endpoint(path, mode string, ports []types.ServicePortConfig) (*api.Endpoint
 			cmp.Compare(a.Protocol, b.Protocol),
 		)
 	})
+	spec.Ports = slices.CompactFunc(spec.Ports, func(a, b *api.PortConfig) bool { // one entry may be for IPv4, and one for IPv6
+		return a.PublishedPort != 0 && a.Equal(b)
+	})
 	return spec, f.err
 }
 
@@ -69,6 +73,10 @@ func port(f *firstError, path string, p types.ServicePortConfig) *api.PortConfig
 	}
 	if p.Target < 1 || p.Target > 65535 {
 		f.fail("%s.target: %d is not a port", path, p.Target)
+	}
+	if address, _ := netip.ParseAddr(strings.Trim(p.HostIP, "[]")); p.HostIP != "" && !address.IsUnspecified() {
+		f.fail("%s: a cluster cannot publish a port on %s alone, but only to everybody; "+
+			"remove the port, which other services do not need, or remove the address to accept that", path, p.HostIP)
 	}
 	if p.Published != "" {
 		n, err := strconv.ParseUint(p.Published, 10, 16)

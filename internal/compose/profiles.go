@@ -10,11 +10,11 @@ import (
 const allProfiles = "*"
 
 // selectProfiles removes services from the merged files if they have profiles and none of these
-// is selected. Nothing else in these services is checked.
-func selectProfiles(model map[string]any, wanted []string, rep *report) {
+// is selected. It returns their keys. Nothing else in these services is checked.
+func selectProfiles(model map[string]any, wanted []string, rep *report) (skipped []string) {
 	services, ok := model["services"].(map[string]any)
 	if !ok {
-		return
+		return nil
 	}
 	known := map[string]bool{allProfiles: true}
 	for _, key := range sortedKeys(services) {
@@ -31,6 +31,7 @@ func selectProfiles(model map[string]any, wanted []string, rep *report) {
 		}
 		if !on {
 			delete(services, key)
+			skipped = append(skipped, key)
 			rep.warn(fmt.Sprintf("services.%s: skipped: none of its profiles is selected (%s)", key, strings.Join(profiles, ", ")))
 		}
 	}
@@ -39,6 +40,7 @@ func selectProfiles(model map[string]any, wanted []string, rep *report) {
 			rep.warn(fmt.Sprintf("profile %s: no service uses this profile", p))
 		}
 	}
+	return skipped
 }
 
 // texts returns the strings in a list.

@@ -10,13 +10,13 @@ import (
 type report struct {
 	lines    []string
 	keys     []string // paths of ignored keys
-	rewrites []string // paths of values that YAML has changed
+	unsets   []string // names of variables that are not set, wherever they are used
 	envFiles []string // names of env files that are misread
 }
 
 func (r *report) clone() *report {
 	return &report{
-		lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), rewrites: slices.Clone(r.rewrites), envFiles: slices.Clone(r.envFiles),
+		lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), unsets: slices.Clone(r.unsets), envFiles: slices.Clone(r.envFiles),
 	}
 }
 
@@ -26,22 +26,10 @@ func (r *report) ignored(path string) {
 	r.keys = append(r.keys, path)
 }
 
-// ignoredWithRemedy is ignored for a key that the user can turn on.
-func (r *report) ignoredWithRemedy(path, remedy string) {
-	r.warn(path + ": not supported, ignored; " + remedy)
-	r.keys = append(r.keys, path)
-}
-
 // ignoredBecause reports a key that is ignored for another reason.
 func (r *report) ignoredBecause(path, why string) {
 	r.warn(fmt.Sprintf("%s: ignored: %s", path, why))
 	r.keys = append(r.keys, fmt.Sprintf("%s (%s)", path, why))
-}
-
-// rewritten reports an unquoted value that YAML has changed.
-func (r *report) rewritten(p position, how string) {
-	r.warn(oneLine(p.String() + ": " + how))
-	r.rewrites = append(r.rewrites, oneLine(p.path))
 }
 
 // misread reports a line of an env file that does not give the value that its author sees.
@@ -53,10 +41,8 @@ func (r *report) misread(name string, line int, why string) {
 // oneLine escapes the line breaks that a quoted key may contain.
 func oneLine(text string) string { return strings.ReplaceAll(text, "\n", `\n`) }
 
-// unset reports a variable that is not set.
-func (r *report) unset(variable string) {
-	r.warn(fmt.Sprintf("variable %s is not set: using an empty string", variable))
-}
+// unset notes a variable that is not set. Whether that deserves a warning depends on where it is used.
+func (r *report) unset(variable string) { r.unsets = append(r.unsets, variable) }
 
 // literal reports a $ in the default value of a variable. Compose would replace it, but Docker's stacks do not.
 func (r *report) literal(variable string) {

@@ -3,7 +3,6 @@ package compose
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -26,27 +25,35 @@ func textKeys() keys {
 	}
 }
 
-// warnOfRewrites reports the unquoted values that YAML has changed. It starts from the merged files, so that it does not report
-// a value that is overridden, or that belongs to a service which is not deployed.
-func (s *sources) warnOfRewrites(model map[string]any, rep *report) {
+// restoreValues gives the unquoted values that YAML has changed the text that the user typed. docs are those that the model was loaded from.
+// It starts from the model, so that it leaves out a value that is overridden, or that belongs to a service which is not deployed.
+func (s *sources) restoreValues(model map[string]any, docs []document) (restored []rereading) {
 	for section, k := range textKeys() {
 		for name, object := range mappings(model, section) {
-			warnOfRewritesIn(object, s.definitions(s.merged, section, name), k[anyKey], rep)
+			found := restoreIn(object, s.definitions(docs, section, name), k[anyKey], "")
+			for _, r := range found {
+				if r.service = name; section == "services" {
+					restored = append(restored, r)
+				}
+			}
 		}
 	}
+	return restored
 }
 
-// warnOfRewritesIn compares the keys k of a merged value with the definitions of that value.
-func warnOfRewritesIn(merged any, definitions []position, k keys, rep *report) {
+// restoreIn compares the keys k of a merged value with the definitions of that value. path is that of the value within its object.
+func restoreIn(merged any, definitions []position, k keys, path string) (restored []rereading) {
 	if k == nil {
 		used := textValues(merged)
 		for key, p := range lastValues(definitions) {
 			if text, changed := rewrite(p.node); changed && used[key] == text {
-				rep.rewritten(p, describeRewrite(key, p.node.Value, text))
+				setText(merged, key, p.node.Value)
+				restored = append(restored, rereading{section: path, name: key, before: text, place: p.String(), remedy: quoteRemedy})
 			}
 		}
-		return
+		return restored
 	}
+
 	values, _ := merged.(map[string]any)
 	for key, value := range values {
 		below, isText := k.below(key)
@@ -57,7 +64,22 @@ func warnOfRewritesIn(merged any, definitions []position, k keys, rep *report) {
 		for _, p := range definitions {
 			children = append(children, p.child(key))
 		}
-		warnOfRewritesIn(value, children, below, rep)
+		restored = append(restored, restoreIn(value, children, below, strings.TrimPrefix(path+"."+key, "."))...)
+	}
+	return restored
+}
+
+// setText changes a value in what textValues reads.
+func setText(merged any, key, text string) {
+	switch merged := merged.(type) {
+	case map[string]any:
+		merged[key] = text
+	case []any:
+		for i, entry := range merged {
+			if strings.HasPrefix(fmt.Sprint(entry), key+"=") {
+				merged[i] = key + "=" + text
+			}
+		}
 	}
 }
 
@@ -102,12 +124,4 @@ func rewrite(n *yaml.Node) (string, bool) {
 	}
 	text := fmt.Sprint(value)
 	return text, text != n.Value
-}
-
-// describeRewrite leaves out the value if its key suggests a password, because warnings end up in the logs of CI jobs.
-func describeRewrite(key, written, used string) string {
-	if regexp.MustCompile(`(?i)passw|passphrase|secret|token|credential|(^|[^a-z])(pass|pwd|pin|(api)?key)$`).MatchString(key) {
-		return "YAML changes the unquoted value, which is not shown because it may be a secret; put it in quotes to keep it as written"
-	}
-	return fmt.Sprintf("YAML changes the unquoted value %s to %q; put it in quotes to keep it as written", written, used)
 }

@@ -8,25 +8,20 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"holdfast/api"
 	"holdfast/errkind"
 )
 
-func rewriteWarning(place, written, used string) string {
-	return fmt.Sprintf("%s: YAML changes the unquoted value %s to %q; put it in quotes to keep it as written", place, written, used)
-}
-
-func TestRewrittenValues(t *testing.T) {
-	for written, used := range map[string]string{
-		"1.10": "1.1", "1.0": "1", "022": "18", "0o17": "15", "1e3": "1000", "0x10": "16", "1_000": "1000", "+1": "1", ".5": "0.5",
-		"True": "true", "FALSE": "false", "2024-01-01": "2024-01-01 00:00:00 +0000 UTC", "99999999999999999999": "1e+20",
+func TestValuesArriveAsTyped(t *testing.T) {
+	for _, written := range []string{
+		"1.10", "1.0", "022", "012345", "0o17", "1e3", "0x10", "1_000", "+1", ".5", "True", "FALSE", "2024-01-01", "99999999999999999999",
 	} {
-		result, err := loadText(t, web("environment: {A: "+written+"}"))
-		if err != nil {
-			t.Fatalf("%s: %v", written, err)
-		}
-		want := []string{rewriteWarning("-: line 4: services.web.environment.A", written, used), "A=" + used}
-		if diff := cmp.Diff(want, slices.Concat(result.Warnings, result.Request.Services[0].Task.GetContainer().Env)); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", written, diff)
+		result := mustLoadText(t, web("environment: {A: "+written+"}"))
+		for _, r := range []*Result{result, mustLoadText(t, result.Request.Compose)} {
+			got := slices.Concat(r.Warnings, r.Request.Services[0].Task.GetContainer().Env)
+			if diff := cmp.Diff([]string{"A=" + written}, got); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", written, diff)
+			}
 		}
 	}
 }
@@ -42,7 +37,7 @@ func TestValuesThatAreNotRewritten(t *testing.T) {
 		web("environment: {A: 1.10}") + "---\nservices: {web: {environment: !reset {}}}",
 		web() + "  off: {image: x, profiles: [p], user: 2024-01-01, environment: {A: 1.10}}",
 	} {
-		if result, err := loadText(t, file); err != nil || result.Strict() != nil {
+		if result, err := loadText(t, file); err != nil || len(result.rereadings) > 0 {
 			t.Errorf("%s: got %+v, %v", file, result, err)
 		}
 	}
@@ -51,51 +46,63 @@ func TestValuesThatAreNotRewritten(t *testing.T) {
 func TestRewritesAreFoundEverywhere(t *testing.T) {
 	dir := t.TempDir()
 	const network = "networks: {n: }"
-	for _, c := range []struct{ file, place string }{
-		{web("labels: {a.b: VALUE}"), "-: line 4: services.web.labels.a.b"},
-		{web("sysctls: {a: VALUE}"), "-: line 4: services.web.sysctls.a"},
-		{web("deploy: {labels: {x-a: VALUE}}"), "-: line 4: services.web.deploy.labels.x-a"},
-		{web("logging: {options: {a: VALUE}}"), "-: line 4: services.web.logging.options.a"},
-		{web("networks: {n: {driver_opts: {a: VALUE}}}") + network, "-: line 4: services.web.networks.n.driver_opts.a"},
-		{web("networks: [n]") + "networks: {n: {driver_opts: {a: VALUE}}}", "-: line 5: networks.n.driver_opts.a"},
-		{web("networks: [n]") + "networks: {n: {ipam: {options: {a: VALUE}}}}", "-: line 5: networks.n.ipam.options.a"},
-		{web("volumes: ['vol:/v']") + "volumes: {vol: {driver_opts: {a: VALUE}}}", "-: line 5: volumes.vol.driver_opts.a"},
-		{web() + "configs: {c: {content: a, labels: {a: VALUE}}}", "-: line 5: configs.c.labels.a"},
-		{"x-env: &env {A: VALUE}\n" + web("environment: {<<: *env}"), "-: line 1: services.web.environment.A"},
-		{web("environment: [A=1]") + "---\nservices: {web: {environment: {A: VALUE}}}", "-: line 6: services.web.environment.A"},
-		{web("extends: {file: other.yml, service: base}"), "other.yml: line 2: services.base.environment.A"},
-		{"include: ['${NAME}.yml']", "other.yml: line 2: services.base.environment.A"},
+	for _, pattern := range []string{
+		web("labels: {a.b: VALUE}"),
+		web("sysctls: {a: VALUE}"),
+		web("deploy: {labels: {x-a: VALUE}}"),
+		web("logging: {options: {a: VALUE}}"),
+		web("networks: {n: {driver_opts: {a: VALUE}}}") + network,
+		web("networks: [n]") + "networks: {n: {driver_opts: {a: VALUE}}}",
+		web("networks: [n]") + "networks: {n: {ipam: {options: {a: VALUE}}}}",
+		web("volumes: ['vol:/v']") + "volumes: {vol: {driver_opts: {a: VALUE}}}",
+		web() + "configs: {c: {content: a, labels: {a: VALUE}}}",
+		"x-env: &env {A: VALUE}\n" + web("environment: {<<: *env}"),
+		web("environment: [A=1]") + "---\nservices: {web: {environment: {A: VALUE}}}",
+		web("extends: {file: other.yml, service: base}"),
+		"include: ['${NAME}.yml']",
 	} {
-		for written, used := range map[string]string{"1.10": "1.1", "2024-01-01": "2024-01-01 00:00:00 +0000 UTC"} {
-			if strings.Contains(c.file, "ipam") && written == "1.10" {
+		for _, written := range []string{"1.10", "2024-01-01"} {
+			if strings.Contains(pattern, "ipam") && written == "1.10" {
 				continue // The schema refuses numbers here.
 			}
 			writeFile(t, dir, "other.yml", "services:\n  base: {image: x, environment: {A: "+written+"}}\n")
-			file := strings.ReplaceAll(c.file, "VALUE", written)
+			file := strings.ReplaceAll(pattern, "VALUE", written)
 			o := Options{Files: []string{"-"}, Stdin: strings.NewReader(file), Dir: dir, Env: []string{"NAME=other"}, Stack: "s"}
 			result, err := Load(t.Context(), o)
-			warnings := 1 + strings.Count(c.file, "ipam") // its options have no effect
 			if err != nil {
 				t.Errorf("%s: %v", file, err)
-			} else if len(result.Warnings) != warnings || !strings.HasSuffix(result.Warnings[0], rewriteWarning(c.place, written, used)) {
-				t.Errorf("%s: got %q, want %s", file, result.Warnings, c.place)
+			} else if got := compact(t, result); !strings.Contains(got, written+`"`) {
+				t.Errorf("%s: got %s", file, got)
 			}
 		}
 	}
 }
 
-func TestRewrittenPasswordsAreNotShown(t *testing.T) {
-	result, err := loadText(t, web("environment: {DB_PASSWORD: 0777, API_KEY: 0777}", "build: ."))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if text := strings.Join(result.Warnings, "\n"); strings.Contains(text, "777") || strings.Contains(text, "511") {
-		t.Errorf("the warnings show a password: %s", text)
-	}
-	const want = "the Compose files have 1 key that would be ignored: services.web.build; and 2 values that YAML would change: " +
-		"services.web.environment.API_KEY, services.web.environment.DB_PASSWORD"
-	err = result.Strict()
-	if err == nil || err.Error() != want || errkind.Hint(err) != "remove these keys and put these values in quotes, or omit --strict" {
-		t.Errorf("got %v", err)
+// A value that docker stack deploy reads differently must not change in a running service, unless the user edits the file.
+func TestRunningServiceKeepsItsReading(t *testing.T) {
+	dir := t.TempDir()
+	writeFile(t, dir, "f.env", "PIN=\"5349\"\n")
+	for _, c := range []struct{ line, stored, refusal string }{
+		{"environment: {PIN: 012345}", "PIN=5349", "PIN of service s_web (-: line 4: services.web.environment.PIN)"},
+		{"environment: {PIN: 012345}", "PIN=012345", ""},
+		{"environment: {PIN: 012345}", "PIN=1", ""},
+		{"environment: {PIN: '012345'}", "PIN=5349", ""},
+		{"env_file: f.env", `PIN="5349"`, "f.env: line 1"},
+		{"env_file: f.env", "PIN=5349", ""},
+		{"env_file: [{path: f.env, format: raw}]", `PIN="5349"`, ""},
+		{"env_file: f.env\n    environment: {PIN: x}", `PIN="5349"`, ""},
+	} {
+		result, err := Load(t.Context(), Options{Files: []string{"-"}, Stdin: strings.NewReader(web(c.line)), Dir: dir, Stack: "s"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored := result.Request.Services[0].Copy()
+		stored.Task.GetContainer().Env = []string{c.stored}
+
+		err = result.CheckReadings(func(string) *api.ServiceSpec { return stored })
+		text := strings.ReplaceAll(fmt.Sprint(err, errkind.Hint(err)), dir, "")
+		if (err != nil) != (c.refusal != "") || !strings.Contains(text, c.refusal) || strings.Contains(text, "345") || strings.Contains(text, "534") {
+			t.Errorf("%s with %s: got %s", c.line, c.stored, text)
+		}
 	}
 }

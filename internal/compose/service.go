@@ -30,6 +30,10 @@ func (c *converter) service(key string, s types.ServiceConfig) (api.ServiceSpec,
 	}
 	spec.Annotations = api.Annotations{Name: name, Labels: c.labels(deploy.Labels)}
 	spec.Annotations.Labels[labelImage] = s.Image
+	if s.NetworkMode == hostNetwork && len(s.Ports) > 0 {
+		c.report.ignoredBecause(path+".ports", "the service uses the ports of the host's network")
+		s.Ports = nil
+	}
 	if spec.Endpoint, err = endpoint(path, deploy.EndpointMode, s.Ports); err != nil {
 		return spec, err
 	}
@@ -52,7 +56,7 @@ func (c *converter) container(path, key string, s types.ServiceConfig) (*api.Con
 	spec := &api.ContainerSpec{
 		Image:           s.Image,
 		Labels:          c.labels(s.Labels),
-		Command:         s.Entrypoint,
+		Command:         entrypoint(&f, path, s),
 		Args:            s.Command,
 		Hostname:        s.Hostname,
 		Env:             c.environment(path, s.Environment),
@@ -73,9 +77,7 @@ func (c *converter) container(path, key string, s types.ServiceConfig) (*api.Con
 	if s.Init != nil {
 		spec.Init = &gogo.BoolValue{Value: *s.Init}
 	}
-	if d := s.Deploy; d != nil && d.Resources.Limits != nil {
-		spec.PidsLimit = d.Resources.Limits.Pids
-	}
+	spec.PidsLimit = c.pidsLimit(path, s)
 	spec.Hosts = hosts(&f, path, s.ExtraHosts)
 	spec.DNSConfig = dns(&f, path, s)
 	spec.Healthcheck = healthcheck(&f, path+".healthcheck", s.HealthCheck)
@@ -85,6 +87,17 @@ func (c *converter) container(path, key string, s types.ServiceConfig) (*api.Con
 	spec.Privileges = c.privileges(&f, path, s.CredentialSpec)
 	c.applyContainerOptions(&f, path, s, spec)
 	return spec, f.err
+}
+
+// entrypoint returns the Command of a container. In a spec, an empty one stands for that of the image, and engines take [""] for none.
+func entrypoint(f *firstError, path string, s types.ServiceConfig) []string {
+	if s.Entrypoint == nil || len(s.Entrypoint) > 0 {
+		return s.Entrypoint
+	}
+	if len(s.Command) == 0 {
+		f.fail("%s.entrypoint: a task without an entrypoint does not get the command of its image; add the key command", path)
+	}
+	return []string{""}
 }
 
 func isolations() map[string]api.ContainerSpec_Isolation {

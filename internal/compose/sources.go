@@ -175,6 +175,11 @@ func (s *sources) all() []document {
 	return all
 }
 
+// documentsOf returns the documents of a given or included file.
+func (s *sources) documentsOf(file string) []document {
+	return slices.DeleteFunc(slices.Clone(s.merged), func(d document) bool { return d.file != file })
+}
+
 // definitions returns the definitions of a service or another object in some documents, with those of the services that it
 // extends. Later ones take precedence.
 func (s *sources) definitions(docs []document, section, name string) (found []position) {

@@ -52,8 +52,10 @@ func serviceKeys() keys {
 		"stop_signal": nil, "stop_grace_period": nil, "tty": nil, "stdin_open": nil, "read_only": nil,
 		"init": nil, "isolation": nil, "sysctls": nil, "cap_add": nil, "cap_drop": nil,
 		"oom_score_adj": nil, "dns": nil, "dns_search": nil, "dns_opt": nil, "extra_hosts": nil,
+		"group_add": nil, "security_opt": nil, "shm_size": nil, "tmpfs": nil,
+		"cpus": nil, "mem_limit": nil, "pids_limit": nil, // unless deploy has the same limit
 		"restart":         nil, // unless there is a deploy.restart_policy
-		"network_mode":    nil, // only with the value none
+		"network_mode":    nil, // only with the value host
 		"ulimits":         {anyKey: {"soft": nil, "hard": nil}},
 		"credential_spec": {"config": nil, "file": nil, "registry": nil},
 		"logging":         {"driver": nil, "options": nil},
@@ -62,7 +64,7 @@ func serviceKeys() keys {
 			"start_interval": nil, "disable": nil,
 		},
 		"networks": {anyKey: {"aliases": nil, "driver_opts": nil, "use_service_name_alias": nil}},
-		"ports":    {"name": nil, "target": nil, "published": nil, "protocol": nil, "mode": nil},
+		"ports":    {"name": nil, "target": nil, "published": nil, "protocol": nil, "mode": nil, "host_ip": nil},
 		"secrets":  {"source": nil, "target": nil, "uid": nil, "gid": nil, "mode": nil},
 		"configs":  {"source": nil, "target": nil, "uid": nil, "gid": nil, "mode": nil},
 		"depends_on": {anyKey: {

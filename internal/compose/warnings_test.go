@@ -29,17 +29,16 @@ var warningTests = []struct {
 	{
 		name: "service",
 		file: web("build: .", "container_name: web1", "depends_on: [db]", "links: [db]", "expose: [80]",
-			"privileged: true", "tmpfs: /run", "group_add: [g]", "scale: 2") +
+			"privileged: true", "tmpfs: /run:uid=1", "scale: 2") +
 			"  db: {image: db}",
 		want: []string{
 			"services.web.build: not supported, ignored",
 			"services.web.container_name: not supported, ignored",
 			"services.web.expose: not supported, ignored",
-			"services.web.group_add: not supported, ignored" + optInRemedy,
 			"services.web.links: not supported, ignored",
 			"services.web.privileged: not supported, ignored",
 			"services.web.scale: not supported, ignored",
-			"services.web.tmpfs: not supported, ignored" + optInRemedy,
+			"services.web.tmpfs[0].uid: not supported, ignored",
 		},
 	},
 	{
@@ -53,9 +52,8 @@ var warningTests = []struct {
 	},
 	{
 		name: "host address of a port",
-		file: web(`ports: ["443:443", "127.0.0.1:80:80", {target: 1, app_protocol: http}]`),
+		file: web(`ports: ["443:443", "0.0.0.0:80:80", {target: 1, app_protocol: http}]`),
 		want: []string{
-			"services.web.ports[1].host_ip: not supported, ignored",
 			"services.web.ports[2].app_protocol: not supported, ignored",
 		},
 	},
@@ -69,11 +67,10 @@ var warningTests = []struct {
 	},
 	{
 		name: "resources",
-		file: web("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}}}", "mem_limit: 1g", "cpus: 2"),
+		file: web("deploy: {resources: {reservations: {devices: [{capabilities: [gpu]}]}, limits: {memory: 2g}}}", "mem_limit: 1g", "cpus: 2"),
 		want: []string{
-			"services.web.cpus: not supported, ignored",
 			"services.web.deploy.resources.reservations.devices: not supported, ignored",
-			"services.web.mem_limit: not supported, ignored",
+			"services.web.mem_limit: ignored: deploy.resources.limits is used instead",
 		},
 	},
 	{
@@ -82,13 +79,13 @@ var warningTests = []struct {
 		want: []string{"services.web.restart: ignored: deploy.restart_policy is used instead"},
 	},
 	{
-		name: "restart: no",
-		file: web(`restart: "no"`),
-		want: []string{"services.web.restart: ignored: set deploy.restart_policy.condition to none instead"},
+		name: "ports in the host's network",
+		file: web("network_mode: host", "ports: ['80:80']"),
+		want: []string{"services.web.ports: ignored: the service uses the ports of the host's network"},
 	},
 	{
 		name: "network_mode",
-		file: web("network_mode: host"),
+		file: web("network_mode: bridge"),
 		want: []string{"services.web.network_mode: ignored: the service is not attached to any network"},
 	},
 	{
@@ -149,14 +146,14 @@ func TestWarnings(t *testing.T) {
 
 // The error lists all ignored keys, and nothing else.
 func TestStrict(t *testing.T) {
-	result, err := loadText(t, "version: '3'\nx-y: 1\n"+web("build: .", "command: $UNSET", `ports: ["127.0.0.1:80:80"]`)+
+	result, err := loadText(t, "version: '3'\nx-y: 1\n"+web("build: .", "command: $UNSET", "expose: [80]")+
 		"networks: {front: }\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	strict := result.Strict()
 	want := "the Compose files have 3 keys that would be ignored: networks.front (no service uses it), " +
-		"services.web.build, services.web.ports[0].host_ip"
+		"services.web.build, services.web.expose"
 	if strict == nil || strict.Error() != want {
 		t.Errorf("got  %v\nwant %s", strict, want)
 	}
@@ -189,9 +186,9 @@ var serviceValues = map[string]string{
 		"ports profiles external_links links pre_start post_start pre_stop depends_on models",
 	"1s":           "stop_grace_period",
 	"web1":         "container_name",
-	"host":         "cgroup",
+	"host":         "cgroup network_mode",
 	"always":       "restart pull_policy",
-	"none":         "network_mode",
+	"none":         "ipc",
 	"default":      "isolation",
 	"{type: x}":    "provider",
 	"'0022'":       "umask",
@@ -199,7 +196,7 @@ var serviceValues = map[string]string{
 	"{context: .}": "build",
 }
 
-// Each key that compose-go supports for a service must either be in supportedKeys or cause a warning.
+// Each key that compose-go supports for a service must be in supportedKeys, cause a warning, or be refused.
 func TestNothingIsLost(t *testing.T) {
 	values := map[string]string{}
 	for value, names := range serviceValues {
@@ -223,15 +220,14 @@ func TestNothingIsLost(t *testing.T) {
 		}
 		result, err := loadText(t, file)
 		if err != nil {
-			t.Errorf("%s: %v", key, err)
+			if isRefused := strings.Contains(err.Error(), "services.web."+key+": cannot be applied"); !isRefused {
+				t.Errorf("%s: %v", key, err)
+			}
 			continue
 		}
 		var want []string
 		if _, supported := serviceKeys()[key]; !supported {
 			want = []string{"services.web." + key + ": not supported, ignored"}
-		}
-		if slices.Contains([]string{"group_add", "shm_size", "tmpfs"}, key) {
-			want[0] += optInRemedy
 		}
 		if diff := cmp.Diff(want, result.Warnings); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", key, diff)
@@ -256,7 +252,7 @@ func serviceFields(t reflect.Type) []string {
 
 // Warnings never contain the value of a variable or a secret.
 func TestWarningsHideValues(t *testing.T) {
-	file := web("environment: {PASSWORD: canary-1, TOKEN: }", "ports: ['127.0.0.1:80:80']", "build: {args: {A: canary-2}}") +
+	file := web("environment: {PASSWORD: canary-1, TOKEN: }", "expose: [80]", "build: {args: {A: canary-2}}") +
 		"secrets: {x: {environment: SECRET}, y: {external: true, file: canary-3}}"
 	result, err := loadText(t, file, "SECRET=canary-4", "TOKEN=canary-5")
 	if err != nil {

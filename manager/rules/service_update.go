@@ -174,7 +174,8 @@ func (from Source) changeSpec(tx *store.Tx, old, s *api.Service) (changed bool, 
 			return false, err
 		}
 	}
-	if from != Earlier && changesOnlyOldNetworks(&old.Spec, &s.Spec) {
+	needsNewNetworks := from != Earlier && changesOnlyOldNetworks(&old.Spec, &s.Spec)
+	if needsNewNetworks || outdatesTemplates(tx, &old.Spec, &s.Spec) {
 		s.Spec.Task.ForceUpdate++
 	}
 	version := next(tx)

@@ -40,6 +40,10 @@ type deployment struct {
 	takesBack      *api.ReleaseChanges
 	target, result objectSet // that release, and the stack after the rollback
 
+	// For a deployment from files: the fields of DeployResponse with these names.
+	keptRotations, undoneRotations []string
+	collisions                     []*holdfast.NameCollision
+
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref
 
@@ -81,6 +85,26 @@ func newDeployment(tx *store.Tx, stack string) *deployment {
 	return d
 }
 
+// applyRequest is apply for the plan of a client's request. It also finds out what the client must tell or ask its user.
+func (d *deployment) applyRequest(p *plan) error {
+	p = p.withRotations(d.tx, d.releases)
+	d.keptRotations = slices.Concat(p.rotatedSecrets.kept, p.rotatedConfigs.kept)
+	d.undoneRotations = slices.Concat(p.rotatedSecrets.undone, p.rotatedConfigs.undone)
+	for _, id := range slices.Concat(p.rotatedSecrets.successors, p.rotatedConfigs.successors) {
+		d.released[id] = true // it was not staged
+	}
+	if !d.dryRun {
+		return d.apply(p)
+	}
+
+	before := findCollisions(d.tx, d.stack)
+	if err := d.apply(p); err != nil {
+		return err
+	}
+	d.collisions = newCollisions(before, findCollisions(d.tx, d.stack))
+	return nil
+}
+
 // apply makes the stack's objects match a plan, and writes the release. It first removes services that are not
 // wanted, which frees their ports. Objects that services refer to are created before the services, and removed after
 // them.
@@ -103,7 +127,10 @@ func (d *deployment) apply(p *plan) error {
 		func() error { return d.applyServices(p.services, source) },
 		func() error { return d.networks().removeOthers(d, p.networks, p.keepOthers) },
 		func() error { return d.retry(p.services) },
-		func() error { return d.writeRelease(p, &r) },
+		func() error {
+			r.Secrets, r.Configs = append(r.Secrets, p.rotatedSecrets.replaced...), append(r.Configs, p.rotatedConfigs.replaced...)
+			return d.writeRelease(p, &r)
+		},
 	} {
 		if err := step(); err != nil {
 			return err

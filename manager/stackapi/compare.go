@@ -53,7 +53,7 @@ func (s *Server) Compare(ctx context.Context, r *holdfast.CompareStackRequest) (
 		if err := cmp.Or(secretErr, configErr); err != nil {
 			return nil, err
 		}
-		to := requestedObjects(tx, requested)
+		to := requestedObjects(tx, requested.withRotations(tx, all))
 		alignVolumes(tx, from, to, r.From == 0, false)
 		resp.Objects, err = s.diff(who, from, to, requested.keepOthers)
 		return resp, err

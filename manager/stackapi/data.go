@@ -84,7 +84,7 @@ func (k kind[T, S]) storedData(tx store.ReadTx, stack string) map[string][]T {
 func (k kind[T, S]) findEqual(stored map[string][]T, it *item[S]) (found T) {
 	var zero T
 	for _, o := range stored[strings.ToLower(it.name)] {
-		if !k.wrap(k.withoutNames(k.spec(o))).Equal(k.wrap(k.withoutNames(&it.spec))) {
+		if !k.hasDataOf(o, it) {
 			continue
 		}
 		if strings.EqualFold(k.table.Name(o), objectName(it.name)) {

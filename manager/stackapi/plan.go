@@ -39,6 +39,8 @@ type plan struct {
 	ignoresRecorded bool    // see DeployRequest.expect_ignores_recorded
 	maxHistory      int
 	release         api.Release // the new release, with all that is known before the transaction
+
+	rotatedSecrets, rotatedConfigs rotations // set by withRotations
 }
 
 // wanted lists the requested objects of one kind.

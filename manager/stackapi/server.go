@@ -96,7 +96,7 @@ func (s *Server) Deploy(ctx context.Context, r *holdfast.DeployRequest) (*holdfa
 	if p.release, err = newRelease(r); err != nil {
 		return nil, err
 	}
-	return s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error { return d.apply(p) })
+	return s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error { return d.applyRequest(p) })
 }
 
 // errDryRun ends the transaction of a dry run, so that nothing is written. The store returns it only
@@ -132,6 +132,7 @@ func (s *Server) deploy(
 		}
 	}
 	resp := &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(d.changes), Release: d.release, RollbackOf: d.rollbackOf}
+	resp.KeptRotations, resp.UndoneRotations, resp.Collisions = d.keptRotations, d.undoneRotations, d.collisions
 	resp.Kept, err = s.diff(who, d.target, d.result, false)
 	return resp, err
 }

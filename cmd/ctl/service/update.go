@@ -81,17 +81,11 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
-	env.AddYes(fs, switchoff.Ask, volumecheck.Ask)
+	env.AddYes(fs, switchoff.Ask, switchoff.AskAlias, volumecheck.Ask)
 }
 
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
 	if err := o.check(env); err != nil {
-		return err
-	}
-
-	ctx, cancel, err := o.confirm(ctx, env, c, name)
-	defer cancel()
-	if err != nil {
 		return err
 	}
 
@@ -103,6 +97,21 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	if err != nil {
 		return err
 	}
+	apply := func(spec *api.ServiceSpec) error {
+		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
+			if err := edit(spec); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+
+	ctx, cancel, err := env.Agree(ctx, o.questions(ctx, c, name, apply)...)
+	defer cancel()
+	if err != nil {
+		return err
+	}
+
 	req := &api.UpdateServiceRequest{}
 	if o.rollback {
 		req.Rollback = api.UpdateServiceRequest_PREVIOUS
@@ -110,10 +119,8 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 	var stored *api.ServiceSpec
 	updated, err := changeSpec(ctx, env, c, name, req, func(spec *api.ServiceSpec) error {
 		stored = spec.Copy()
-		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
-			if err := edit(spec); err != nil {
-				return err
-			}
+		if err := apply(spec); err != nil {
+			return err
 		}
 		dropOrphanedVariables(stored.Task.GetContainer(), spec.Task.GetContainer())
 		if o.edits.fs.Changed("image") {
@@ -178,29 +185,27 @@ func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *cl
 	return nil
 }
 
-// confirm asks before the update switches the service off, or gives it another volume. Its results are those of Env.Agree.
-func (o *updateOptions) confirm(
-	ctx context.Context, env *command.Env, c *client.Client, name string,
-) (context.Context, context.CancelFunc, error) {
-	if !o.rollback && !o.edits.fs.Changed("constraint-add") && !o.edits.fs.Changed("mount-add") {
-		return env.Agree(ctx)
+// questions returns what the user must agree to before the update. It leaves invalid flags and names to the update itself.
+func (o *updateOptions) questions(ctx context.Context, c *client.Client, name string, apply edit) []command.Question {
+	if !o.rollback && !slices.ContainsFunc([]string{"constraint-add", "mount-add", "network-add"}, o.edits.fs.Changed) {
+		return nil
 	}
-
-	// The update itself reports invalid flags and names.
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
 	if err != nil {
-		return env.Agree(ctx)
+		return nil
 	}
+
 	planned := s.Spec.Copy()
 	if o.rollback && s.PreviousSpec != nil {
 		planned = s.PreviousSpec
-	} else if o.edits.apply(planned) != nil {
-		return env.Agree(ctx)
+	} else if apply(planned) != nil {
+		return nil
 	}
 
-	return env.Agree(ctx,
-		switchoff.Question(ctx, c, switchoff.Change{Before: &s.Spec, After: planned}),
-		volumecheck.Question(volumecheck.Replaced(&s.Spec, planned)))
+	change := switchoff.Change{Before: &s.Spec, After: planned}
+	return []command.Question{
+		switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(volumecheck.Replaced(&s.Spec, planned)),
+	}
 }
 
 func (o *updateOptions) editsSpec() bool {

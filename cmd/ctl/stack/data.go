@@ -40,6 +40,9 @@ func (f *files) acceptFor(
 			loaded = earlier
 		}
 	}
+	if err := loaded.CheckReadings(func(service string) *api.ServiceSpec { return stored[strings.ToLower(service)] }); err != nil {
+		return nil, nil, err
+	}
 	err = loaded.KeepEarlierValues(func(service string) []string { return containerOf(stored[strings.ToLower(service)]).GetEnv() })
 	if err != nil {
 		return nil, nil, err

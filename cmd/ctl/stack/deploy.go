@@ -14,8 +14,6 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
-	"holdfast/cmd/ctl/internal/deploy/switchoff"
-	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/orchestration/specwarn"
 )
@@ -58,7 +56,7 @@ func newDeploy(env *command.Env) *cobra.Command {
 	o.releaseFlags.addFlags(cmd.Flags())
 	o.auth.AddFlag(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	env.AddYes(cmd.Flags(), volumecheck.Ask, switchoff.Ask, askStopJob)
+	env.AddYes(cmd.Flags(), deployQuestions()...)
 	cmd.Flags().BoolVar(&o.atomic, "atomic", false, "if the release fails, undo its changes")
 	o.resolve.AddFlag(cmd.Flags())
 	return cmd
@@ -97,6 +95,10 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return err
 	}
+	fromFiles := withStored(r, stored)
+	if err := stored.keepSkipped(ctx, env, c, r, loaded.Skipped); err != nil {
+		return err
+	}
 	r.DryRun, r.MaxHistory, r.Atomic = o.dryRun, o.history, o.atomic
 	r.Expect = &holdfast.DeployRequest_ExpectRelease{ExpectRelease: expect}
 	r.ExpectIgnoresRecorded = !o.flags.Changed(expectFlag)
@@ -104,7 +106,7 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		return err
 	}
 
-	ctx, cancel, err := o.confirm(ctx, env, c, r, stored)
+	ctx, cancel, err := o.confirm(ctx, env, c, r, stored, loaded.Unset)
 	defer cancel()
 	if err != nil {
 		return err
@@ -118,8 +120,12 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		o.wait.ForRelease(name, done.Release, done.Revision)
 	}
 
+	for _, name := range done.KeptRotations {
+		env.Notef("%s keeps its rotated data, because its file has not changed since the last release", name)
+	}
+
 	isChange := func(ch *holdfast.StackChange) bool { return ch.Action != holdfast.StackChange_UNCHANGED }
-	defer o.resolve.NoteSkipped(env, withStored(r, stored), slices.ContainsFunc(done.Changes, isChange))
+	defer o.resolve.NoteSkipped(env, fromFiles, slices.ContainsFunc(done.Changes, isChange))
 
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)

@@ -98,6 +98,9 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
 		return nil, err
 	}
+	if err := stored.keepSkipped(ctx, env, c, r, loaded.Skipped); err != nil {
+		return nil, err
+	}
 	r.DryRun = true
 	return r, stage(ctx, env, c, r)
 }

@@ -162,3 +162,19 @@ func WithTasks(spec *api.ServiceSpec, other *api.RolledOut) *api.ServiceSpec {
 	}
 	return spec
 }
+
+// AliasesIn returns the names that a service has in a network besides its own. They are in lower case, as in DNS.
+func AliasesIn(s *api.ServiceSpec, network string) (aliases []string, attached bool) {
+	for _, a := range slices.Concat(s.Task.Networks, s.Networks) {
+		if a.GetTarget() != network {
+			continue
+		}
+		for _, alias := range a.GetAliases() {
+			if !strings.EqualFold(alias, s.Annotations.Name) {
+				aliases = append(aliases, strings.ToLower(alias))
+			}
+		}
+		return aliases, slices.Contains(NetworksOf(s), network)
+	}
+	return nil, false
+}

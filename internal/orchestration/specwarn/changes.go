@@ -23,34 +23,39 @@ func Changes(old, spec *api.ServiceSpec, tasks iter.Seq2[*api.Task, error]) []st
 	if old == nil {
 		return nil
 	}
-	all := slices.Concat(changedAliases(old, spec), changedVolumeOptions(old, spec))
+	all := changedVolumeOptions(old, spec)
 	keepsTasks := servicespec.SameWork(&old.Task, &spec.Task) && servicespec.SamePorts(old.Endpoint, spec.Endpoint)
 	if !keepsTasks || servicespec.IsJob(spec) {
 		return all
 	}
-	for _, stale := range slices.Concat(changedTemplates(old, spec), changedPlacement(old, spec, tasks)) {
+	for _, stale := range changedPlacement(old, spec, tasks) {
 		all = append(all, fmt.Sprintf("%s; to replace the tasks, run: ctl service update --force %s", stale, spec.Annotations.Name))
 	}
 	return all
 }
 
-// changedAliases warns about the aliases of a virtual IP. An engine adds them to its DNS server with the first task of the service in a
-// network, and removes those of the last task. It ignores the aliases of all tasks in between.
-func changedAliases(old, spec *api.ServiceSpec) (all []string) {
+// Aliases describes the changed aliases of a virtual IP that have no effect. An engine adds them to its DNS server with the first task of
+// the service in a network, and removes those of the last task. It ignores the aliases of all tasks in between.
+//
+// The specs are as for Changes.
+func Aliases(old, spec *api.ServiceSpec) (all []string) {
+	if old == nil {
+		return nil
+	}
 	keepsVirtualIP := old.Endpoint.GetMode() == api.EndpointSpec_VIP && spec.Endpoint.GetMode() == api.EndpointSpec_VIP
 	if !keepsVirtualIP || !alwaysHasATask(old, spec) {
 		return nil
 	}
 	var added, removed []string
 	for _, network := range kinds.NetworksOf(spec) {
-		if before, wasAttached := aliasesIn(old, network); wasAttached {
-			now, _ := aliasesIn(spec, network)
+		if before, wasAttached := kinds.AliasesIn(old, network); wasAttached {
+			now, _ := kinds.AliasesIn(spec, network)
 			added, removed = append(added, without(now, before)...), append(removed, without(before, now)...)
 		}
 	}
 	for _, alias := range slices.Compact(slices.Sorted(slices.Values(added))) {
 		all = append(all, fmt.Sprintf("the new alias %s will not resolve until all tasks have stopped; "+
-			"scale the service to 0 and back, or use the endpoint mode dnsrr", alias))
+			"scale the service to 0 first, or use the endpoint mode dnsrr", alias))
 	}
 	for _, alias := range slices.Compact(slices.Sorted(slices.Values(removed))) {
 		all = append(all, fmt.Sprintf("the removed alias %s will keep resolving; "+
@@ -67,22 +72,6 @@ func alwaysHasATask(old, spec *api.ServiceSpec) bool {
 	before, after := old.GetReplicated().GetReplicas(), spec.GetReplicated().GetReplicas()
 	overlaps := spec.Update.GetOrder() == api.UpdateConfig_START_FIRST && !spec.NodeLoss.GetWait()
 	return min(before, after) > 0 && (max(before, after) > 1 || overlaps)
-}
-
-// aliasesIn returns the names that a service has in a network besides its own. They are in lower case, as in DNS.
-func aliasesIn(s *api.ServiceSpec, network string) (aliases []string, attached bool) {
-	for _, a := range slices.Concat(s.Task.Networks, s.Networks) {
-		if a.GetTarget() != network {
-			continue
-		}
-		for _, alias := range a.GetAliases() {
-			if !strings.EqualFold(alias, s.Annotations.Name) {
-				aliases = append(aliases, strings.ToLower(alias))
-			}
-		}
-		return aliases, slices.Contains(kinds.NetworksOf(s), network)
-	}
-	return nil, false
 }
 
 func without(list, others []string) []string {
@@ -164,26 +153,6 @@ func changedKeys(a, b map[string]string) []string {
 		y, inB := b[key]
 		return x == y && inA == inB
 	})
-}
-
-// changedTemplates names the changed labels of a service that its containers have read through a template.
-func changedTemplates(old, spec *api.ServiceSpec) (all []string) {
-	c := spec.Task.GetContainer()
-	texts := append([]string{c.GetHostname()}, c.GetEnv()...)
-	for _, m := range c.GetMounts() {
-		texts = append(texts, m.GetSource(), m.GetTarget())
-	}
-	for _, key := range changedKeys(old.Annotations.Labels, spec.Annotations.Labels) {
-		reads := func(text string) bool {
-			_, rest, found := strings.Cut(text, ".Service.Labels")
-			words := strings.FieldsFunc(rest, func(r rune) bool { return strings.ContainsRune(" \"`(){}|", r) })
-			return found && (slices.Contains(words, key) || slices.Contains(words, "."+key))
-		}
-		if slices.ContainsFunc(texts, reads) {
-			all = append(all, fmt.Sprintf("the templates of running tasks keep the old value of the label %s", key))
-		}
-	}
-	return all
 }
 
 // changedPlacement names the changed settings that only the scheduler reads. Constraints and platforms also evict tasks.

@@ -85,14 +85,12 @@ func TestChanges(t *testing.T) {
 		"an anonymous volume":        {source(""), []edit{noOptions}, ""},
 		"a volume for each task":     {source("{{.Task.ID}}"), []edit{noOptions}, ""},
 		"an external volume":         {label(kinds.StackLabel), []edit{noOptions}, ""},
-		"a label of a template":      {nil, []edit{label("tier")}, "the templates of running tasks keep the old value of the label tier"},
-		"another label":              {nil, []edit{label("tie")}, ""},
-		"a label and new tasks":      {nil, []edit{label("tier"), forced}, ""},
 		"a maximum that is exceeded": {nil, []edit{most(1)}, "the maximum of 1 per node"},
 		"a maximum that is met":      {nil, []edit{most(2)}, ""},
 		"a maximum and fewer tasks":  {nil, []edit{most(1), replicas(1)}, ""},
 	} {
-		got := Changes(database(c.both), database(append([]edit{c.both}, c.changes...)...), listOf(running, running))
+		old, spec := database(c.both), database(append([]edit{c.both}, c.changes...)...)
+		got := append(Aliases(old, spec), Changes(old, spec, listOf(running, running))...)
 		text := strings.Join(got, "\n")
 		if len(got) != min(len(c.want), 1) || !strings.HasPrefix(text, c.want) || strings.Contains(text, "hunter2") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
