@@ -25,7 +25,7 @@ func TestCompletionOffersUnrevokedCertificates(t *testing.T) {
 	ctl := func(args ...string) string {
 		var stdout, stderr strings.Builder
 		streams := cli.Streams{In: strings.NewReader(""), Out: &stdout, Err: &stderr}
-		if code := run(args, streams, []string{"CTL_SOCKET=unix://" + m.Control}, time.Now); code != 0 {
+		if code := run(args, streams, []string{"CTL_SOCKET=unix://" + m.Control, noRegistry}, time.Now); code != 0 {
 			t.Fatalf("ctl %s: exit code %d: %s", strings.Join(args, " "), code, &stderr)
 		}
 		return stdout.String()

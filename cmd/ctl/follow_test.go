@@ -22,6 +22,7 @@ func TestFollowScripts(t *testing.T) {
 		Setup: func(e *testscript.Env) error {
 			swarm := followtest.New(t)
 			e.Values[swarmKey{}] = swarm
+			e.Setenv("CTL_RESOLVE_IMAGE", "never")
 			for name, s := range map[string]*follow.Store{"CTL_SOCKET": swarm.Cluster, "SWARM": {MemoryStore: swarm.MemoryStore}} {
 				socket := filepath.Join(e.WorkDir, name)
 				stop, err := serve(s, socket)

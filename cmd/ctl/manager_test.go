@@ -50,6 +50,7 @@ func TestManagerScripts(t *testing.T) {
 			}
 			e.Defer(stop)
 			e.Setenv("CTL_SOCKET", "unix://"+socket)
+			e.Setenv("CTL_RESOLVE_IMAGE", "never")
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){

@@ -46,7 +46,7 @@ func TestReleasedOutput(t *testing.T) {
 		}
 	})
 	createServiceWithTask(t, "unix://"+m.Control)
-	environ := []string{"HOME=" + t.TempDir(), "CTL_SOCKET=unix://" + m.Control}
+	environ := []string{"HOME=" + t.TempDir(), "CTL_SOCKET=unix://" + m.Control, noRegistry}
 	var lines []string
 	for line := range strings.Lines(jsonCommands) {
 		var stdout, stderr strings.Builder

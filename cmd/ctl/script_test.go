@@ -22,6 +22,9 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"ctl-process": main})
 }
 
+// noRegistry keeps ctl from looking up the made-up images of tests in real registries.
+const noRegistry = "CTL_RESOLVE_IMAGE=never"
+
 type fakeKey struct{}
 
 // TestScripts runs each script in testdata against a new fake manager.
@@ -40,6 +43,7 @@ func TestScripts(t *testing.T) {
 			}
 			e.Defer(stop)
 			e.Setenv("CTL_SOCKET", "unix://"+socket)
+			e.Setenv("CTL_RESOLVE_IMAGE", "never")
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -70,7 +74,7 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	for _, name := range []string{"CTL_SOCKET", "CTL_CERT", "CTL_CONTEXT", "XDG_CONFIG_HOME", "DOCKER_CONFIG", "CTL_RESOLVE_IMAGE"} {
 		environ = append(environ, name+"="+ts.Getenv(name))
 	}
-	environ = append(environ, "DOCKER_HOST="+ts.Getenv("DOCKER_HOST"))
+	environ = append(environ, "DOCKER_HOST="+ts.Getenv("DOCKER_HOST"), "CTL_ADDR="+ts.Getenv("CTL_ADDR"))
 	for _, name := range []string{"COMPOSE_PROJECT_NAME", "TOKEN"} {
 		if value := ts.Getenv(name); value != "" { // an empty value is not the same as none
 			environ = append(environ, name+"="+value)

@@ -27,7 +27,7 @@ func TestSelf(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			environ := []string{"HOME=" + t.TempDir(), "CTL_SOCKET=unix://" + m.Control}
+			environ := []string{"HOME=" + t.TempDir(), "CTL_SOCKET=unix://" + m.Control, noRegistry}
 
 			for line, want := range map[string]string{
 				"node ls --format {{.Self}}":                           "true\n",

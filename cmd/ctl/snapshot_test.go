@@ -32,7 +32,7 @@ func TestBackupOfFollowedSwarm(t *testing.T) {
 	}
 	var out bytes.Buffer
 	code := run([]string{"cluster", "snapshot", "save", "--recipient", key.Recipient().String(), file},
-		cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out}, []string{"CTL_SOCKET=unix://" + socket}, clock)
+		cli.Streams{In: strings.NewReader(""), Out: &out, Err: &out}, []string{"CTL_SOCKET=unix://" + socket, noRegistry}, clock)
 	if code != 0 || !strings.Contains(out.String(), "managerd export-swarm --identity-file key.txt "+file) {
 		t.Errorf("exit code %d: %s", code, &out)
 	}

@@ -44,7 +44,7 @@ func (u newcomer) start(script string) *testcluster.Process {
 		command = append(command, "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeathsig=keep")
 	}
 	command = append(command, "env", "-i", "-C", u.home, "HOME="+u.home, "PATH="+u.home+"/bin:/usr/bin:/bin",
-		"MANAGERD_PLUGIN_ENGINE=unix:///nonexistent", "bash", "-ec", script)
+		"MANAGERD_PLUGIN_ENGINE=unix:///nonexistent", "CTL_RESOLVE_IMAGE=never", "bash", "-ec", script)
 	return testcluster.StartProgram(u.t, command[0], script, command[1:]...)
 }
 

@@ -179,7 +179,8 @@ func (m *machine) try(script string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", pid, "--mount", "--pid", "--net", "--uts", "--ipc", "--cgroup",
 		"/bin/bash", "-exc", script)
-	cmd.Env, cmd.WaitDelay = []string{"PATH=/usr/sbin:/usr/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"}, time.Second
+	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive", "CTL_RESOLVE_IMAGE=never"}
+	cmd.WaitDelay = time.Second
 	var trace strings.Builder
 	cmd.Stderr = &trace
 	out, err := cmd.Output()

@@ -34,6 +34,12 @@ func Run(m *testing.M) int { return RunWith(m) }
 
 // RunWith is like Run, for tests that need more of the binaries of scripts/test-binaries.
 func RunWith(m interface{ Run() int }, more ...string) int {
+	// Some tests start ctl with the environment of this process. It must not ask real registries either.
+	if err := os.Setenv("CTL_RESOLVE_IMAGE", "never"); err != nil {
+		fmt.Fprintln(os.Stderr, "testcluster:", err)
+		return 1
+	}
+
 	programs = os.Getenv(binVariable)
 	if programs != "" {
 		return m.Run()

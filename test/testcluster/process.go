@@ -71,6 +71,7 @@ func environment() []string {
 	env := []string{
 		"MANAGERD_LOG_FORMAT=text",                   // tests search the logs, and people read them
 		"MANAGERD_PLUGIN_ENGINE=unix:///nonexistent", // the default is the engine of the machine that runs the tests
+		"CTL_RESOLVE_IMAGE=never",                    // tests must not ask real registries
 	}
 	for _, e := range os.Environ() {
 		if !strings.HasPrefix(e, "MANAGERD_") && !strings.HasPrefix(e, "CTL_") {

@@ -87,7 +87,9 @@ type entry struct {
 func newStage(t *testing.T, f form) *stage {
 	dir := holdfasttest.Dir(t)
 	// No command may reach the engine or the configuration of this machine.
-	environ := []string{"HOME=" + dir, "XDG_CONFIG_HOME=" + dir, "DOCKER_CONFIG=" + dir, "DOCKER_HOST=unix://" + dir + "/docker.sock"}
+	environ := []string{
+		"HOME=" + dir, "XDG_CONFIG_HOME=" + dir, "DOCKER_CONFIG=" + dir, "DOCKER_HOST=unix://" + dir + "/docker.sock", "CTL_RESOLVE_IMAGE=never",
+	}
 	return &stage{t: t, form: f, dir: dir, environ: environ, chapters: map[string][]entry{}}
 }
 

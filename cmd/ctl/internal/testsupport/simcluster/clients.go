@@ -43,7 +43,7 @@ func (c *Cluster) Ctl(cmd Command) Result {
 	out := &output{}
 	ctl := root.New(&command.Env{
 		Streams: cli.Streams{In: strings.NewReader(cmd.Stdin), Out: out, Err: out}, Clock: time.Now, Dial: c.Manager.Dial,
-		Environ: append([]string{"CTL_SOCKET=unix:///nonexistent/control.sock"}, cmd.Environ...),
+		Environ: append([]string{"CTL_SOCKET=unix:///nonexistent/control.sock", "CTL_RESOLVE_IMAGE=never"}, cmd.Environ...),
 	})
 	ctl.SetArgs(strings.Fields(cmd.Line))
 
