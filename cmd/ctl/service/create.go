@@ -97,7 +97,7 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err := o.auth.Apply(ctx, env, container(spec)); err != nil {
 		return err
 	}
-	if err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec}); err != nil {
+	if _, err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec}); err != nil { // no build runs yet, so there is no question
 		return err
 	}
 	if err := noteMissing(ctx, env, c, spec); err != nil {

@@ -18,7 +18,6 @@ import (
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/specwarn"
 	"holdfast/internal/terminal/cli"
@@ -30,6 +29,7 @@ type updateOptions struct {
 	removals removals
 	rollback bool
 	resolve  registry.PinFlag
+	pinned   *api.ServiceSpec // has the image of --image with its digest, once confirm has looked it up
 	auth     registry.Flag
 	wait     rollout.Wait
 }
@@ -41,7 +41,7 @@ func newUpdate(env *command.Env) *cobra.Command {
 		Short: "Update a service",
 		Long:  "Update a service.\n\n" + rollout.Help,
 		Example: `  ctl service update --image nginx:1.29 web
-  ctl service update --resolve-image always --image nginx:1.29 web
+  ctl service update --resolve-image never --image local:2 web
   ctl service update --env-add LOG=debug --publish-rm 8080:80 web
   ctl service update --rollback web`,
 		Args: usage.ExactArgs(1),
@@ -81,7 +81,7 @@ func (o *updateOptions) flags(env *command.Env, cmd *cobra.Command) {
 	o.resolve.AddServiceFlags(fs)
 	o.auth.AddFlag(fs)
 	o.wait.AddFlag(fs)
-	env.AddYes(fs, switchoff.Ask, switchoff.AskAlias, volumecheck.Ask)
+	env.AddYes(fs, switchoff.Ask, switchoff.AskAlias, volumecheck.Ask, registry.AskKeepBuild)
 }
 
 func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updateOptions, name string) error {
@@ -106,7 +106,11 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return nil
 	}
 
-	ctx, cancel, err := env.Agree(ctx, o.questions(ctx, c, name, apply)...)
+	questions, err := o.questions(ctx, env, c, name, apply)
+	if err != nil {
+		return err
+	}
+	ctx, cancel, err := env.Agree(ctx, questions...)
 	defer cancel()
 	if err != nil {
 		return err
@@ -123,10 +127,8 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 			return err
 		}
 		dropOrphanedVariables(stored.Task.GetContainer(), spec.Task.GetContainer())
-		if o.edits.fs.Changed("image") {
-			if err := o.resolve.Apply(ctx, env, registry.Service{Spec: spec, Stored: stored}); err != nil {
-				return err
-			}
+		if o.pinned != nil {
+			registry.CopyImage(spec, o.pinned)
 		}
 		return o.auth.Apply(ctx, env, spec.Task.GetContainer())
 	})
@@ -136,10 +138,6 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 
 	if o.rollback {
 		past.NoteRollback(ctx, env, c, updated, 0)
-	}
-	if o.edits.fs.Changed("image") {
-		replacesTasks := !servicespec.SameWork(&stored.Task, &updated.Spec.Task)
-		o.resolve.NoteSkipped(env, []registry.Service{{Spec: &updated.Spec, Stored: stored}}, replacesTasks)
 	}
 
 	if err := o.awaitUpdate(ctx, env, c, updated); err != nil {
@@ -185,27 +183,35 @@ func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *cl
 	return nil
 }
 
-// questions returns what the user must agree to before the update. It leaves invalid flags and names to the update itself.
-func (o *updateOptions) questions(ctx context.Context, c *client.Client, name string, apply edit) []command.Question {
-	if !o.rollback && !slices.ContainsFunc([]string{"constraint-add", "mount-add", "network-add"}, o.edits.fs.Changed) {
-		return nil
+// questions returns what the user must agree to before the update. It also pins a new image.
+func (o *updateOptions) questions(
+	ctx context.Context, env *command.Env, c *client.Client, name string, apply edit,
+) ([]command.Question, error) {
+	if !o.rollback && !slices.ContainsFunc([]string{"constraint-add", "mount-add", "network-add", "image"}, o.edits.fs.Changed) {
+		return nil, nil
 	}
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 
 	planned := s.Spec.Copy()
 	if o.rollback && s.PreviousSpec != nil {
 		planned = s.PreviousSpec
-	} else if apply(planned) != nil {
-		return nil
+	} else if err := apply(planned); err != nil {
+		return nil, err
 	}
 
-	change := switchoff.Change{Before: &s.Spec, After: planned}
-	return []command.Question{
-		switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(volumecheck.Replaced(&s.Spec, planned)),
+	var keptBuild command.Question
+	if o.edits.fs.Changed("image") {
+		if keptBuild, err = o.resolve.Apply(ctx, env, registry.Service{Spec: planned, Stored: &s.Spec}); err != nil {
+			return nil, err
+		}
+		o.pinned = planned
 	}
+
+	change, replaced := switchoff.Change{Before: &s.Spec, After: planned}, volumecheck.Replaced(&s.Spec, planned)
+	return []command.Question{keptBuild, switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(replaced)}, nil
 }
 
 func (o *updateOptions) editsSpec() bool {

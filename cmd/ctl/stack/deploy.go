@@ -44,7 +44,6 @@ func newDeploy(env *command.Env) *cobra.Command {
 		Example: `  ctl stack deploy -c app.yml shop
   ctl stack deploy -c app.yml -c prod.yml -m 'new shop front' shop
   ctl stack deploy --atomic -c app.yml shop
-  ctl stack deploy --resolve-image always -c app.yml shop
   ctl stack deploy -c app.yml --dry-run shop`,
 		Args: usage.ExactArgs(1),
 		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error {
@@ -91,11 +90,10 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err := o.auth.Apply(ctx, env, containers...); err != nil {
 		return err
 	}
-	o.resolve.Strict = o.strict
-	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
+	keptBuilds, err := pinImages(ctx, env, stored, &o.resolve, r)
+	if err != nil {
 		return err
 	}
-	fromFiles := withStored(r, stored)
 	if err := stored.keepSkipped(ctx, env, c, r, loaded.Skipped); err != nil {
 		return err
 	}
@@ -106,7 +104,11 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 		return err
 	}
 
-	ctx, cancel, err := o.confirm(ctx, env, c, r, stored, loaded.Unset)
+	questions, err := o.questions(ctx, c, r, stored, loaded.Unset)
+	if err != nil {
+		return err
+	}
+	ctx, cancel, err := o.confirm(ctx, env, append(questions, keptBuilds))
 	defer cancel()
 	if err != nil {
 		return err
@@ -123,9 +125,6 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	for _, name := range done.KeptRotations {
 		env.Notef("%s keeps its rotated data, because its file has not changed since the last release", name)
 	}
-
-	isChange := func(ch *holdfast.StackChange) bool { return ch.Action != holdfast.StackChange_UNCHANGED }
-	defer o.resolve.NoteSkipped(env, fromFiles, slices.ContainsFunc(done.Changes, isChange))
 
 	// Before the first release, the stack may have been deployed by another tool.
 	return printDeployed(env, name, done, o.dryRun, done.Release > 1)

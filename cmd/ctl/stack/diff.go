@@ -94,13 +94,14 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 		return nil, err
 	}
 	env.Warn(volumecheck.Question(stored.changedVolumes(r)))
-	o.resolve.Strict = o.strict
-	if err := pinImages(ctx, env, stored, &o.resolve, r); err != nil {
+	keptBuilds, err := pinImages(ctx, env, stored, &o.resolve, r)
+	if err != nil {
 		return nil, err
 	}
 	if err := stored.keepSkipped(ctx, env, c, r, loaded.Skipped); err != nil {
 		return nil, err
 	}
+	env.Warn(keptBuilds)
 	r.DryRun = true
 	return r, stage(ctx, env, c, r)
 }

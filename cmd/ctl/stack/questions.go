@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/compose"
@@ -24,17 +25,17 @@ const (
 
 // deployQuestions returns the names of all questions about a deployment.
 func deployQuestions() []string {
-	return []string{askUnset, volumecheck.Ask, switchoff.Ask, askStopJob, askHostNetwork, switchoff.AskAlias, askCollision, askRotation}
+	return []string{
+		askUnset, volumecheck.Ask, switchoff.Ask, askStopJob, askHostNetwork, switchoff.AskAlias, askCollision, askRotation,
+		registry.AskKeepBuild,
+	}
 }
 
 // confirm asks all questions about a deployment together. A dry run only warns. The results are those of Env.Agree.
-func (o *deployOptions) confirm(
-	ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, stored specs, unset []compose.UnsetUse,
-) (context.Context, context.CancelFunc, error) {
-	questions, err := o.questions(ctx, c, r, stored, unset)
-	if err != nil || o.dryRun {
+func (o *deployOptions) confirm(ctx context.Context, env *command.Env, questions []command.Question) (context.Context, context.CancelFunc, error) {
+	if o.dryRun {
 		env.Warn(questions...)
-		return ctx, func() {}, err
+		questions = nil
 	}
 	return env.Agree(ctx, questions...)
 }

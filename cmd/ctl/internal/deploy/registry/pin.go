@@ -19,12 +19,11 @@ type Service struct {
 // resolver looks up images, and returns the answers in the same order.
 type resolver func([]reference.Named) ([]Answer, error)
 
-// pin sets the images and platforms of services, and returns the messages for the user. It calls resolve at most once, and names
+// pin sets the images and platforms of services, and reports the lookups that have failed. It calls resolve at most once, and names
 // each image once, so that all services with the same tag get the same digest.
-func pin(m mode, services []Service, resolve resolver) ([]string, error) {
+func pin(m mode, services []Service, resolve resolver) (failures, error) {
 	var images []reference.Named
 	var users [][]Service // the services of each image
-	var r report
 	for _, s := range services {
 		image := parse(imageOf(s.Spec))
 		same := s.inherit(m, image)
@@ -36,17 +35,18 @@ func pin(m mode, services []Service, resolve resolver) ([]string, error) {
 				i, images, users = len(images), append(images, image), append(users, nil)
 			}
 			users[i] = append(users[i], s)
-		case m == implicit && !hasDigest(image) && s.pinned():
-			r.kept(image)
 		}
 	}
 	if len(images) == 0 {
-		return r.lines(), nil
+		return failures{}, nil
 	}
+
 	answers, err := resolve(images)
 	if err != nil {
-		return nil, err
+		return failures{}, err
 	}
+
+	var r failures
 	for i, answer := range answers {
 		for _, s := range users[i] {
 			if answer.Err != nil {
@@ -59,7 +59,7 @@ func pin(m mode, services []Service, resolve resolver) ([]string, error) {
 			r.withoutPlatforms(images[i], answer.PlatformsErr)
 		}
 	}
-	return r.lines(), nil
+	return r, nil
 }
 
 // inherit reports whether the stored service has the same image, and if so copies its digest and platforms to the new spec. They
@@ -111,6 +111,12 @@ func (s Service) setPlatforms(platforms []*api.Platform) {
 	case len(platforms) > 0:
 		task.Placement = &api.Placement{Platforms: platforms}
 	}
+}
+
+// CopyImage gives a spec the image and the platforms of another one.
+func CopyImage(to, from *api.ServiceSpec) {
+	to.Task.GetContainer().Image = imageOf(from)
+	Service{Spec: to}.setPlatforms(from.Task.Placement.GetPlatforms())
 }
 
 // pinned reports whether the image of the new spec has a digest.

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/distribution/reference"
@@ -11,7 +10,6 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/values"
-	"holdfast/errkind"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -24,10 +22,13 @@ import (
 //	if err := f.Check(env); err != nil {
 //		return err
 //	}
-//	err := f.Apply(ctx, env, registry.Service{Spec: spec, Stored: &service.Spec})
+//	question, err := f.Apply(ctx, env, registry.Service{Spec: spec, Stored: &service.Spec})
 
 // PinFlagName is the name of the flag that selects the mode.
 const PinFlagName = "resolve-image"
+
+// AskKeepBuild is the name of the question whether a service keeps its digest when its registry cannot be asked.
+const AskKeepBuild = "keep-build"
 
 // variable sets the mode if no flag does.
 const variable = "CTL_RESOLVE_IMAGE"
@@ -39,17 +40,12 @@ const (
 	always  mode = "always"
 	changed mode = "changed"
 	never   mode = "never"
-	// implicit is never when the user has not chosen it, and may be surprised that a digest stays.
-	implicit mode = "implicit"
 	// verbatim is --no-resolve-image. Unlike never, it does not keep a digest.
 	verbatim mode = "verbatim"
 )
 
 // PinFlag is the flag --resolve-image, with the environment variable that sets its default.
 type PinFlag struct {
-	// Strict makes Apply fail if a tag cannot be resolved.
-	Strict bool
-
 	flags    *pflag.FlagSet
 	value    string
 	verbatim bool
@@ -59,7 +55,7 @@ type PinFlag struct {
 // AddFlag adds --resolve-image.
 func (f *PinFlag) AddFlag(fs *pflag.FlagSet) {
 	f.flags = fs
-	fs.StringVar(&f.value, PinFlagName, string(never),
+	fs.StringVar(&f.value, PinFlagName, string(always),
 		"`WHEN` to pin images to the digests in their registries; overrides $"+variable+": always|changed|never")
 }
 
@@ -73,25 +69,25 @@ func (f *PinFlag) AddServiceFlags(fs *pflag.FlagSet) {
 func (f *PinFlag) Check(env *command.Env) error {
 	source, value := "--"+PinFlagName, f.value
 	if !f.flags.Changed(PinFlagName) {
-		source = "$" + variable
-		value, _ = env.Lookup(variable)
-		if value == "" || f.verbatim {
-			source, value = "", string(never)
+		if given, _ := env.Lookup(variable); f.verbatim {
+			value = string(never)
+		} else if given != "" {
+			source, value = "$"+variable, given
 		}
 	}
+
 	choices := []string{string(always), string(changed), string(never)}
 	n, err := values.ParseChoice(value, choices...)
 	if err != nil {
 		return cli.Usagef("%s: %v", source, err)
 	}
 	f.mode = mode(choices[n])
+
 	switch {
 	case f.verbatim && f.mode != never:
 		return cli.Usagef("--no-resolve-image and --%s %s cannot be used together", PinFlagName, f.mode)
 	case f.verbatim:
 		f.mode = verbatim
-	case source == "":
-		f.mode = implicit
 	}
 	return nil
 }
@@ -101,59 +97,36 @@ func (f *PinFlag) Requested() bool {
 	return f.flags.Changed(PinFlagName) && (f.mode == always || f.mode == changed)
 }
 
-// Apply sets the images and platforms of services. An image that cannot be resolved causes a warning, and with
-// Strict also an error.
-func (f *PinFlag) Apply(ctx context.Context, env *command.Env, services ...Service) error {
-	var unresolved []string
-	notes, err := pin(f.mode, services, func(images []reference.Named) ([]Answer, error) {
-		config, err := Load(env.Environ, env.Lookup)
-		if err != nil {
-			return nil, err
-		}
-		limited := ctx
-		if end, ok := ctx.Deadline(); ok { // leave time for the change itself
-			var cancel context.CancelFunc
-			limited, cancel = context.WithTimeout(ctx, time.Until(end)/2)
-			defer cancel()
-		}
-		answers := config.Resolve(limited, remote.DefaultTransport, images)
-		for i, answer := range answers {
-			if answer.Err != nil && !hasDigest(images[i]) { // otherwise only the platforms are missing
-				unresolved = append(unresolved, reference.FamiliarString(images[i]))
-			}
-		}
-		return answers, ctx.Err()
+// Apply sets the images and platforms of services. An image that cannot be resolved is used as written, with a warning, since it may exist
+// only on the nodes. If its service is pinned, it keeps its digest instead, and the caller must ask the returned question.
+func (f *PinFlag) Apply(ctx context.Context, env *command.Env, services ...Service) (command.Question, error) {
+	failed, err := pin(f.mode, services, func(images []reference.Named) ([]Answer, error) {
+		return lookUp(ctx, env, images), ctx.Err()
 	})
-	for _, note := range notes {
-		env.Notef("%s", note)
+	for _, line := range failed.warnings.lines() {
+		env.Notef("warning: %s", line)
 	}
-	if err == nil && f.Strict && len(unresolved) > 0 {
-		return errkind.New(errkind.Invalid, "cannot resolve the digests of %s; nothing was changed", strings.Join(unresolved, ", ")).
-			WithHint("try again when the registry answers, or omit --strict")
-	}
-	return err
+
+	return command.Question{
+		Name:   AskKeepBuild,
+		Causes: failed.kept.lines(),
+		Prompt: "Keep the running build?",
+		WayOut: "to get the newest build, try again when the lookup works; to look up only new tags, pass --" + PinFlagName + " changed",
+	}, err
 }
 
-// NoteSkipped names the unchanged tags that Apply has not looked up, where the user probably expects a newly pushed image, as with docker.
-// These are all tags if a deployment has changed nothing, and otherwise "latest". A user who has chosen a mode needs no note.
-func (f *PinFlag) NoteSkipped(env *command.Env, services []Service, hasChanges bool) {
-	if f.mode != implicit || env.Quiet() {
-		return
+// lookUp asks the registries of images, with the user's credentials.
+func lookUp(ctx context.Context, env *command.Env, images []reference.Named) []Answer {
+	config, err := Load(env.Environ, env.Lookup)
+	if err != nil { // public images need no credentials
+		env.Notef("warning: %v", err)
+		config = &Config{}
 	}
 
-	var r report
-	for _, s := range services {
-		// Apply has reported a digest that it has kept, and the engines pull a new tag anyway.
-		image, isTagged := parse(imageOf(s.Spec)).(reference.NamedTagged)
-		if !isTagged || hasDigest(image) || !s.unchanged(image, parse(imageOf(s.Stored))) {
-			continue
-		}
-		if !hasChanges || image.Tag() == "latest" {
-			r.skipped(image)
-		}
+	if end, ok := ctx.Deadline(); ok { // leave time for the change itself
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/2)
+		defer cancel()
 	}
-
-	for _, note := range r.lines() {
-		env.Notef("%s", note)
-	}
+	return config.Resolve(ctx, remote.DefaultTransport, images)
 }

@@ -11,7 +11,13 @@ import (
 // maxNamed is the number of images that a message names.
 const maxNamed = 5
 
-// report collects the messages for the user. Images with the same fate share a line, so a registry that is down causes one warning.
+// failures describes the lookups that have failed.
+type failures struct {
+	warnings report
+	kept     report // the pinned tags, which may have been pushed to since
+}
+
+// report collects the messages for the user. Images with the same fate share a line, so a registry that is down causes one message.
 type report []*message
 
 // message is a line that has a list of images in its middle.
@@ -20,31 +26,21 @@ type message struct {
 	images        []string
 }
 
-// kept reports a tag that stays pinned although the user has not asked for that.
-func (r *report) kept(image reference.Named) {
-	r.add("keeping the pinned digest of ", image, "; to get the newest image: --"+PinFlagName+" always")
-}
-
-// skipped reports a tag that may have moved in its registry.
-func (r *report) skipped(image reference.Named) {
-	r.add("the registry was not asked for ", image, "; to deploy what was last pushed to a tag: --"+PinFlagName+" always")
-}
-
 // failed reports an image that could not be resolved. pinned says whether its service has a digest all the same.
-func (r *report) failed(image reference.Named, pinned bool, err error) {
+func (f *failures) failed(image reference.Named, pinned bool, err error) {
 	switch {
 	case hasDigest(image):
-		r.withoutPlatforms(image, err)
+		f.withoutPlatforms(image, err)
 	case pinned:
-		r.add("warning: cannot resolve ", image, fmt.Sprintf(", so the previous digest is kept: %v", err))
+		f.kept.add("cannot resolve ", image, fmt.Sprintf(", so the running build would stay: %v", err))
 	default:
-		r.add("warning: cannot resolve ", image, fmt.Sprintf(", so nodes may run different images under one tag: %v", err))
+		f.warnings.add("cannot resolve ", image, fmt.Sprintf(", so nodes may run different images under one tag: %v", err))
 	}
 }
 
 // withoutPlatforms reports an image whose digest is known, but whose platforms could not be read.
-func (r *report) withoutPlatforms(image reference.Named, err error) {
-	r.add("warning: cannot look up the platforms of ", image, fmt.Sprintf(": %v", err))
+func (f *failures) withoutPlatforms(image reference.Named, err error) {
+	f.warnings.add("cannot look up the platforms of ", image, fmt.Sprintf(": %v", err))
 }
 
 func (r *report) add(before string, image reference.Named, after string) {

@@ -60,7 +60,7 @@ func TestPin(t *testing.T) {
 		{"new image without platforms", always, "a:bare@OLD", "", "a:bare", "a:bare@NEW", "", "", true},
 		{"same image without platforms", always, "a:bare@NEW", "", "a:bare", "a:bare@NEW", "old", "", true},
 		{"failure", always, "a:1@OLD", "", "a:down", "a:down", "", "nodes may run different images", true},
-		{"failure for a pinned tag", always, "a:down@OLD", "", "a:down", "a:down@OLD", "old", "the previous digest is kept", true},
+		{"failure for a pinned tag", always, "a:down@OLD", "", "a:down", "a:down@OLD", "old", "the running build would stay", true},
 		{"failure for the platforms", always, "", "", "a:half", "a:half@NEW", "", "cannot look up the platforms of a:half: down", true},
 		{"failure for a digest", always, "", "", "a:down@OLD", "a:down@OLD", "", "cannot look up the platforms", true},
 
@@ -81,8 +81,6 @@ func TestPin(t *testing.T) {
 		{"updated by hand", never, "a:2@OLD", "a:1", "a:1", "a:1", "", "", false},
 		{"digest removed from the file", never, "a:1@OLD", "a:1@OLD", "a:1", "a:1", "", "", false},
 
-		{"same tag", implicit, "a:1@OLD", "a:1", "a:1", "a:1@OLD", "old", "keeping the pinned digest of a:1", false},
-		{"same digest", implicit, "a:1@OLD", "", "a:1@OLD", "a:1@OLD", "old", "", false},
 		{"same tag", verbatim, "a:1@OLD", "a:1", "a:1", "a:1", "", "", false},
 	} {
 		t.Run(fmt.Sprintf("%s/%s", tt.mode, tt.name), func(t *testing.T) {
@@ -93,7 +91,7 @@ func TestPin(t *testing.T) {
 				s.Stored.Task.Placement = &api.Placement{Platforms: []*api.Platform{{Os: "old"}}}
 			}
 			var asked []string
-			notes, err := pin(tt.mode, []Service{s}, fakeRegistry(&asked))
+			failed, err := pin(tt.mode, []Service{s}, fakeRegistry(&asked))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,8 +102,12 @@ func TestPin(t *testing.T) {
 			if got := imageOf(s.Spec); got != expand(tt.want) || platform != tt.platform || (len(asked) > 0) != tt.asks {
 				t.Errorf("got %s on %q after asking for %q, want %s on %q", got, platform, asked, tt.want, tt.platform)
 			}
-			if note := strings.Join(notes, "\n"); !strings.Contains(note, tt.note) || (note == "") != (tt.note == "") {
+			note := strings.Join(append(failed.warnings.lines(), failed.kept.lines()...), "\n")
+			if !strings.Contains(note, tt.note) || (note == "") != (tt.note == "") {
 				t.Errorf("got the message %q, want %q", note, tt.note)
+			}
+			if asks := len(failed.kept) > 0; asks != strings.Contains(tt.note, "running build") {
+				t.Errorf("there is a question: %v", asks)
 			}
 		})
 	}
@@ -117,15 +119,15 @@ func TestPinSharesLookupsAndWarnings(t *testing.T) {
 		services = append(services, Service{Spec: specOf(image)})
 	}
 	var asked []string
-	notes, err := pin(always, services, fakeRegistry(&asked))
+	failed, err := pin(always, services, fakeRegistry(&asked))
 	if err != nil {
 		t.Fatal(err)
 	}
 	want := []string{
 		"a:latest b:down c:down d:down e:down f:down g:down h:down",
-		"warning: cannot resolve b:down, c:down, d:down, e:down, f:down and 2 more, so nodes may run different images under one tag: down",
+		"cannot resolve b:down, c:down, d:down, e:down, f:down and 2 more, so nodes may run different images under one tag: down",
 	}
-	if diff := cmp.Diff(want, append([]string{strings.Join(asked, " ")}, notes...)); diff != "" {
+	if diff := cmp.Diff(want, append([]string{strings.Join(asked, " ")}, failed.warnings.lines()...)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
