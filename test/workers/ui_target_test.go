@@ -41,7 +41,7 @@ func TestPageNamesItsCluster(t *testing.T) {
 		"a variable":           {[]string{"CTL_CONTEXT=staging", program}, "staging"},
 		"a flag":               {[]string{"CTL_CONTEXT=live", "CTL_SOCKET=" + socket, program, "--context", "staging"}, "staging"},
 		"a socket":             {[]string{program, "--socket", socket}, ""},
-		"a socket in variable": {[]string{"CTL_CONTEXT=live", "CTL_SOCKET=" + socket, program}, ""},
+		"a socket in variable": {[]string{"CTL_SOCKET=" + socket, program}, ""},
 		"an address":           {[]string{program, "--addr", remote, "--cert", certificate}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,7 +26,7 @@ func newCreate(env *command.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "create --addr HOST:PORT[,...] --cert FILE NAME",
 		Short: "Create a context for a cluster and switch to it",
-		Long: `Create a context for a cluster, and make it the current context. An existing context with the same name is replaced.
+		Long: `Create a context for a cluster, and make it the current context. To renew its certificate, remove the context first.
 
 The certificate is copied into the context, so you can delete the original file.`,
 		Example: "  ctl context create --addr 10.0.0.1:2377,10.0.0.2:2377 --cert jane.pem prod",
@@ -36,14 +36,18 @@ The certificate is copied into the context, so you can delete the original file.
 			if err != nil {
 				return err
 			}
+			created := contexts.Context{Name: args[0], Addrs: addrs, Certificate: string(certificate)}
+			if err := env.CheckNotOverridden(created); err != nil {
+				return err
+			}
+
 			folder := env.Contexts()
-			if err := folder.Save(contexts.Context{Name: args[0], Addrs: addrs, Certificate: string(certificate)}); err != nil {
+			if err := folder.Save(created); err != nil {
 				return err
 			}
 			if err := folder.Use(args[0]); err != nil {
 				return err
 			}
-			env.WarnOfOverriddenContext(args[0])
 			return env.PrintName(args[0], "Created context %s, which is now the current context.")
 		}),
 	}
@@ -55,13 +59,24 @@ func newUse(env *command.Env) *cobra.Command {
 		Short: "Set the current context; \"" + contexts.Local + "\" is the cluster on this machine",
 		Args:  usage.ExactArgs(1),
 		RunE: env.RunOffline(func(args []string) error {
+			if err := checkNotOverridden(env, args[0]); err != nil {
+				return err
+			}
 			if err := env.Contexts().Use(args[0]); err != nil {
 				return err
 			}
-			env.WarnOfOverriddenContext(args[0])
 			return env.PrintName(args[0], "The current context is now %s.")
 		}),
 	}
+}
+
+// checkNotOverridden fails unless commands would use a stored context as the current one.
+func checkNotOverridden(env *command.Env, name string) error {
+	c, err := env.Contexts().Find(name)
+	if err != nil {
+		return err
+	}
+	return env.CheckNotOverridden(c)
 }
 
 func newRm(env *command.Env) *cobra.Command {
@@ -105,8 +120,11 @@ func newLs(env *command.Env) *cobra.Command {
 				return err
 			}
 			for _, e := range all {
-				if e.Current {
-					env.WarnOfOverriddenContext(e.Name)
+				if !e.Current {
+					continue
+				}
+				if err := checkNotOverridden(env, e.Name); err != nil {
+					env.Notef("warning: %v", err)
 				}
 			}
 

@@ -32,6 +32,9 @@ func (e *Env) target() (endpoints []string, certificate []byte, err error) {
 	}
 	sockets, from := e.sockets, "--socket"
 	if sockets == "" && e.context == "" {
+		if err := e.checkContextVariable(); err != nil {
+			return nil, nil, err
+		}
 		sockets, _ = e.Lookup(socketVariable)
 		from = socketVariable
 		switch addrs, _ := e.Lookup(addrVariable); {
@@ -162,24 +165,13 @@ func (e *Env) ContextName() (string, error) {
 	return e.Contexts().Current()
 }
 
-// WarnOfOverriddenContext warns if a variable chooses another cluster than the current context.
-func (e *Env) WarnOfOverriddenContext(current string) {
-	for _, variable := range []string{socketVariable, addrVariable, contextVariable} {
-		value, _ := e.Lookup(variable)
-		if agrees := variable == contextVariable && value == current; value != "" && !agrees {
-			e.Notef("warning: %s overrides the current context; to use the context %s, unset that variable", variable, current)
-			return
-		}
-	}
-}
-
-// currentContext returns the context to use, or an empty one for this machine's cluster.
+// currentContext returns the context to use, which has no addresses for this machine's cluster.
 func (e *Env) currentContext() (contexts.Context, error) {
 	name, err := e.ContextName()
-	if err != nil || name == contexts.Local {
+	if err != nil {
 		return contexts.Context{}, err
 	}
-	return e.Contexts().Load(name)
+	return e.Contexts().Find(name)
 }
 
 // defaultSockets returns the sockets of the user's own `managerd dev` if there is one, else that of the machine's manager.

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"holdfast/errkind"
@@ -87,6 +88,14 @@ func (f Folder) Load(name string) (Context, error) {
 	return c, nil
 }
 
+// Find is like Load, but also knows the context Local, which has no addresses.
+func (f Folder) Find(name string) (Context, error) {
+	if name == Local {
+		return Context{Name: Local}, nil
+	}
+	return f.Load(name)
+}
+
 // List returns all contexts, by name.
 func (f Folder) List() ([]Context, error) {
 	entries, err := os.ReadDir(string(f))
@@ -111,12 +120,20 @@ func (f Folder) List() ([]Context, error) {
 	return all, nil
 }
 
-// Save stores a context. It replaces one with the same name.
+// Save stores a context. It does not replace another one with the same name, which may have the only copy of its key.
 func (f Folder) Save(c Context) error {
 	path, err := f.path(c.Name)
 	if err != nil {
 		return err
 	}
+
+	old, err := f.Load(c.Name)
+	isSame := err == nil && slices.Equal(old.Addrs, c.Addrs) && old.Certificate == c.Certificate
+	if !isSame && !errkind.Is(err, errkind.NotFound) {
+		return errkind.New(errkind.Exists, "already exists").On(noun, c.Name).
+			WithHint("choose another name, or remove that context first: ctl context rm %s", c.Name)
+	}
+
 	data, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
 		return err
@@ -158,10 +175,8 @@ func (f Folder) Current() (string, error) {
 
 // Use makes a context the current one.
 func (f Folder) Use(name string) error {
-	if name != Local {
-		if _, err := f.Load(name); err != nil {
-			return err
-		}
+	if _, err := f.Find(name); err != nil {
+		return err
 	}
 	return f.write(filepath.Join(string(f), currentFile), []byte(name+"\n"))
 }
