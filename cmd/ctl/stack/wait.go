@@ -18,6 +18,7 @@ func newWait(env *command.Env) *cobra.Command {
 		Short: "Wait for a release of a stack to succeed or fail",
 		Long: `Wait for a release of a stack, as the command that deployed it would have without --detach. The default is the newest
 release. If the managers have deployed that one to roll back a failed release, the command reports the failure.
+Without RELEASE, the command also waits until the services run all their tasks.
 
 --timeout does not limit the wait, but --wait-timeout does.`,
 		Example: "  ctl stack deploy --detach -c compose.yml shop\n  ctl stack wait --wait-timeout 5m shop",

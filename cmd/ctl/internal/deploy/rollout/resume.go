@@ -49,7 +49,7 @@ func isScaling(before, after *api.Service) bool {
 }
 
 // ForEarlierRelease is ForRelease for a release that an earlier command has deployed. With the number 0, it chooses the newest one that
-// the managers have not deployed by themselves.
+// the managers have not deployed by themselves, and waits for the services too.
 func (w *Wait) ForEarlierRelease(ctx context.Context, c *client.Client, stack string, number uint64) error {
 	all, err := command.FindAs[*api.Release](ctx, c, kinds.Release(), holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}})
 	if err != nil {
@@ -74,5 +74,8 @@ func (w *Wait) ForEarlierRelease(ctx context.Context, c *client.Client, stack st
 			WithHint("to list its releases: ctl stack history %s", display.ShellWord(stack))
 	}
 	w.ForRelease(stack, all[i].Number, all[i].Meta.CreatedVersion.Index)
+	if number == 0 { // the user asks about the stack as it is now
+		w.knownAsOf = all[i].Meta.Version.Index
+	}
 	return nil
 }

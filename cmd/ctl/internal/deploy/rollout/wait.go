@@ -56,10 +56,12 @@ type Wait struct {
 	madeAt  map[string]uint64
 	stack   string
 	release uint64
-	// releaseAsOf is the revision of the response that named the release. If the release had already succeeded at that revision, the
-	// command has changed nothing.
+	// releaseAsOf is the revision at which the release was deployed. Later rollbacks of services are reported.
 	releaseAsOf uint64
-	canAsk      bool // the cluster lets admins ask its engines
+	// knownAsOf is the revision at which the command has learned of the release. If the release had already succeeded then, its outcome
+	// says nothing about the present, and the command waits for the services too.
+	knownAsOf uint64
+	canAsk    bool // the cluster lets admins ask its engines
 }
 
 // AddFlag adds --detach and --wait-timeout.
@@ -101,7 +103,7 @@ func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 // ForRelease makes the command wait for the outcome of a stack's release instead of services. revision is that of the response which has
 // named the release.
 func (w *Wait) ForRelease(stack string, number, revision uint64) {
-	w.stack, w.release, w.releaseAsOf = stack, number, revision
+	w.stack, w.release, w.releaseAsOf, w.knownAsOf = stack, number, revision, revision
 }
 
 // Run returns a cobra RunE that calls do, and then waits for the services that it has added, also if do has failed for others.
@@ -155,7 +157,7 @@ func (w *Wait) awaitRelease(ctx context.Context, env *command.Env, c *client.Cli
 	err := waiter.run(limited, c)
 	waiter.noteRollbacks(ctx, c, w.releaseAsOf)
 
-	if lacking := waiter.lackingSince(w.releaseAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
+	if lacking := waiter.lackingSince(w.knownAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
 		return newWaiter(env, lacking, since).run(limited, c)
 	}
 	waiter.warnOfCrashingServices()

@@ -54,3 +54,25 @@ func TestInvalidWaitTimeoutChangesNothing(t *testing.T) {
 		}
 	})
 }
+
+// The release has succeeded long ago, which says nothing about the present.
+func TestStackWaitWaitsForServices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const file = `{services: {db: {image: "app:good", deploy: {placement: {constraints: [node.labels.zone==b]}}}}}`
+		w := newWorld(t, setting{})
+		w.must("node update --label-add zone=b n2")
+		w.wantOutput("stack deploy -c - shop", file, "1 out of 1 tasks")
+		w.must("stack wait shop")
+
+		w.must("node update --availability drain n2")
+		time.Sleep(time.Minute)
+		if o := w.ctl("stack wait --wait-timeout 15s shop", ""); o.code != 1 || !strings.Contains(o.output, "no suitable node") {
+			t.Errorf("without its task, the stack gives the exit code %d: %s", o.code, o.output)
+		}
+		w.must("stack wait shop 1")
+
+		w.must("node update --availability active n2")
+		w.must("stack wait shop")
+		w.wantNodes("shop_db", "n2")
+	})
+}
