@@ -100,8 +100,11 @@ func (s *execSite) checkCopies(i int) {
 	s.expect(cp("ln -s real OUT-link && CP OUT-link WEB:/to-real && CP WEB:/to-real OUT/copied && CP WEB:/app OUT/copied"), 6,
 		"copied is a symbolic link that an earlier copy has created")
 	s.expect(cp("CP WEB:/dev/shm OUT"), 6, "/dev/shm is in the tmpfs mount /dev")
-	s.expect(cp("mkdir -p OUT/top/dev && cp data OUT/top/dev && CP OUT/top/. WEB:/ && tar -czC OUT/top dev | CP - WEB:/"), 0,
-		"^(warning: the container does not see what is copied to the tmpfs mount /dev,.*\n){2}$")
+	const hidden = "/dev/data is in the tmpfs mount /dev"
+	s.expect(cp("mkdir -p OUT/top/dev && cp data OUT/top/dev && cp data OUT/top/beside && CP OUT/top/. WEB:/"), 6, hidden)
+	s.expect(cp("tar -czC OUT/top beside dev | CP - WEB:/"), 6, hidden)
+	s.expect(cp("CP WEB:/beside OUT"), 7, "/beside")
+	s.expect(cp("tar -czC OUT/top beside | CP - WEB:/ && CP WEB:/beside OUT && cmp data OUT/beside"), 0, "^$")
 	s.expect(cp("CP WEB:/missing OUT"), 7, "/missing")
 	s.expect(cp("CP data WEB:/missing/file"), 7, "/missing")
 	s.expect(cp("CP tree WEB:/app"), 1, "a directory cannot be copied onto the file /app")

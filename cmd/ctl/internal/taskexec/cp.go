@@ -43,7 +43,7 @@ write a tar archive.
 
 The copies belong to root in the container, and to you on this machine. You can also copy from a task that has ended, as
 long as its node keeps the container. An engine cannot copy configs, secrets, or the files in /dev, /proc, /sys and
-tmpfs mounts. ctl refuses such a path, and warns if a directory contains one.
+tmpfs mounts. ctl refuses such a path. Inside a directory, it skips them when reading, and copies nothing when writing.
 
 ctl writes nothing outside the destination. It skips devices, and removes the setuid and setgid bits. A copied symbolic
 link gets the date 1991-01-01, by which later copies recognize it. They follow it only if you write a slash after its
@@ -241,8 +241,8 @@ func (o *cpOptions) upload(ctx context.Context, source, destination string) (err
 	return o.sendChecked(ctx, dir, name, r, source)
 }
 
-// sendChecked is send for an archive whose top entry has a name, or "." for any entries. It refuses a destination in a hidden mount, and
-// warns of the hidden mounts that entries go to.
+// sendChecked is send for an archive whose top entry has a name, or "." for any entries. It sends nothing if the destination or
+// an entry is in a hidden mount.
 func (o *cpOptions) sendChecked(ctx context.Context, dir, name string, in io.Reader, what string) error {
 	links, destination := o.links(ctx), path.Join(dir, name)
 	all, err := mountsOf(o.target.spec, links)
@@ -260,20 +260,26 @@ func (o *cpOptions) sendChecked(ctx context.Context, dir, name string, in io.Rea
 	if err := all.checkWritable(resolved, destination); err != nil {
 		return err
 	}
-	isHit := map[mount]bool{}
-	in, finish := archive.Watch(in, func(entry string) {
-		if at := path.Join(resolvedDir, entry); all.hides(at) {
-			isHit[all.holding(at)] = true
-		}
-	})
-	err = o.send(ctx, dir, in, what)
-	isUnknown := finish() != nil // the engine knows more formats, such as xz
-	for _, m := range all.hiddenIn(resolvedDir) {
-		if err == nil && (isHit[m] || isUnknown) {
-			o.env.Notef("warning: the container does not see what is copied to %s, because an engine cannot copy files there", m.what)
-		}
+	if len(all.hiddenIn(resolved)) == 0 {
+		return o.send(ctx, dir, in, what)
 	}
-	return err
+
+	// The last entry may be the hidden one, and a stream can be read only once.
+	kept, err := os.CreateTemp("", "ctl-cp-")
+	if err != nil {
+		return fmt.Errorf("could not check %s: %w", what, err)
+	}
+	defer os.Remove(kept.Name()) //nolint:errcheck // the copy has its own result
+	defer kept.Close()
+	size, err := io.Copy(kept, in)
+	if err != nil {
+		return fmt.Errorf("could not read %s: %w", what, err)
+	}
+
+	if err := all.checkEntries(resolvedDir, io.NewSectionReader(kept, 0, size)); err != nil {
+		return err
+	}
+	return o.send(ctx, dir, io.NewSectionReader(kept, 0, size), what)
 }
 
 // send extracts an archive into a directory of the container.

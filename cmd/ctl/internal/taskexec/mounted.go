@@ -2,11 +2,13 @@ package taskexec
 
 import (
 	"fmt"
+	"io"
 	"path"
 	"slices"
 	"strings"
 
 	"holdfast/api"
+	"holdfast/cmd/ctl/internal/taskexec/archive"
 	"holdfast/errkind"
 )
 
@@ -119,6 +121,25 @@ func (all mounts) checkWritable(at, given string) error {
 		return errkind.New(errkind.Refused, "%s is %s, which an engine cannot copy files to", given, m.what)
 	case hiddenDir:
 		return errkind.New(errkind.Refused, "%s is in %s, which an engine cannot copy files to", given, m.what)
+	}
+	return nil
+}
+
+// checkEntries fails if a container would not see all entries of an archive that is extracted into a directory.
+func (all mounts) checkEntries(dir string, in io.Reader) error {
+	var hidden string
+	err := archive.List(in, func(entry string) {
+		if at := path.Join(dir, entry); hidden == "" && all.hides(at) {
+			hidden = at
+		}
+	})
+
+	switch {
+	case hidden != "":
+		return all.checkWritable(hidden, hidden)
+	case err != nil: // the engine knows more formats, such as xz
+		return errkind.New(errkind.Invalid, "cannot check the archive for files that the container would not see: %v", err).
+			WithHint("use a tar archive that is plain, or compressed with gzip or bzip2")
 	}
 	return nil
 }

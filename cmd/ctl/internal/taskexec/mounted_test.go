@@ -1,6 +1,8 @@
 package taskexec
 
 import (
+	"archive/tar"
+	"bytes"
 	"cmp"
 	"fmt"
 	"strings"
@@ -110,5 +112,32 @@ func TestHiddenEntries(t *testing.T) {
 		if got := all.hides(entry); got != want {
 			t.Errorf("%s is hidden: %v, want %v", entry, got, want)
 		}
+	}
+}
+
+func TestEntriesOfUpload(t *testing.T) {
+	all, _ := testMounts(t)
+	for entries, want := range map[string]string{
+		"srv/ srv/index srv/reports/":  "<nil>",
+		"srv/index srv/reports/today":  "/srv/reports/today is in the tmpfs mount /srv/reports",
+		"./etc/nginx/nginx.conf other": "/etc/nginx/nginx.conf is the config site",
+		"run/secrets/key":              "/run/secrets/key is the secret key",
+		"dev/shm/f":                    "/dev/shm/f is in the tmpfs mount /dev",
+		"cache/a/kept/f":               "<nil>",
+	} {
+		var packed bytes.Buffer
+		out := tar.NewWriter(&packed)
+		for name := range strings.FieldsSeq(entries) {
+			if err := out.WriteHeader(&tar.Header{Name: name}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := fmt.Sprint(all.checkEntries("/", &packed)); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", entries, got, want)
+		}
+	}
+
+	if err := all.checkEntries("/", strings.NewReader("\xfd7zXZ")); !errkind.Is(err, errkind.Invalid) {
+		t.Errorf("an archive that cannot be listed: %v", err)
 	}
 }

@@ -3,12 +3,11 @@ package archive
 import (
 	"bytes"
 	"compress/gzip"
-	"io"
 	"strings"
 	"testing"
 )
 
-func TestWatch(t *testing.T) {
+func TestList(t *testing.T) {
 	plain := archiveOf(t, "top/", "top/f")
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
@@ -25,11 +24,9 @@ func TestWatch(t *testing.T) {
 		"another format": {bytes.Repeat([]byte("\xfd7zXZ"), 1<<16), ""},
 	} {
 		var names []string
-		r, finish := Watch(bytes.NewReader(c.data), func(name string) { names = append(names, name) })
-		passed, err := io.ReadAll(r)
-		check(t, err)
-		if err := finish(); !bytes.Equal(passed, c.data) || strings.Join(names, " ") != c.want || (err != nil) != (c.want == "") {
-			t.Errorf("%s: passed %d of %d bytes, with the names %q and the error %v", name, len(passed), len(c.data), names, err)
+		err := List(bytes.NewReader(c.data), func(name string) { names = append(names, name) })
+		if strings.Join(names, " ") != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%s: got the names %q and the error %v", name, names, err)
 		}
 	}
 }
