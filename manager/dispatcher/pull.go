@@ -47,6 +47,7 @@ func isPullError(text string) bool {
 		"failed to resolve reference", "failed to do request", "failed to authorize", "failed to copy", // containerd's image store
 		"error pulling image", "download failed after", `Get "http`, `Head "http`, // the classic image store
 		"dial tcp", "read tcp", "write tcp", "Client.Timeout", // either store, in the middle of a download
+		"net/http: ", "http2: ", // the classic image store names no URL if the server of a layer does not answer
 	}
 	return slices.ContainsFunc(ofPulls, has) && !slices.ContainsFunc(ofPlugins, has)
 }

@@ -19,6 +19,8 @@ func TestFailedPullEndsTask(t *testing.T) {
 		ping    = `Get "https://registry.test/v2/": net/http: request canceled while waiting for connection`
 		config  = `error pulling image configuration: download failed after attempts=6: net/http: TLS handshake timeout`
 		layer   = `read tcp 192.0.2.1:40000->192.0.2.2:443: read: connection timed out`
+		stalled = `net/http: TLS handshake timeout`
+		headers = `http2: timeout awaiting response headers`
 		plugin  = `create data: Post "http://plugin.test/VolumeDriver.Create": ` + lookup
 	)
 	for name, c := range map[string]struct {
@@ -30,6 +32,9 @@ func TestFailedPullEndsTask(t *testing.T) {
 		"classic store, no registry":      {"29.7.2", ping, preparing, preparing, rejected},
 		"classic store, no config":        {"29.7.2", config, preparing, preparing, rejected},
 		"classic store, broken download":  {"29.7.2", layer, preparing, preparing, rejected},
+		"a layer's server is silent":      {"29.7.2", stalled, preparing, preparing, rejected},
+		"a layer gets no response":        {"29.7.2", headers, preparing, preparing, rejected},
+		"a plugin's server is silent":     {"29.7.2", "VolumeDriver.Create: " + stalled, preparing, preparing, preparing},
 		"the first report has the error":  {"29.6.0", resolve, api.TaskState_ASSIGNED, preparing, rejected},
 		"a later minor version":           {"29.10.1+dfsg1", resolve, preparing, preparing, rejected},
 		"a later major version":           {"30.0.0", resolve, preparing, preparing, rejected},
