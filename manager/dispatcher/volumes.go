@@ -173,11 +173,23 @@ func (m *mounts) secrets() (ids []string) {
 	return ids
 }
 
+// enforced returns an access mode in which a read-only volume has the mount flag ro. An engine never tells a driver to publish a volume
+// read-only, and a driver need not conclude that from the sharing.
+func enforced(mode *api.VolumeAccessMode) *api.VolumeAccessMode {
+	isReadOnly := mode.GetSharing() == api.VolumeAccessMode_READ_ONLY
+	if !isReadOnly || mode.GetMount() == nil || slices.Contains(mode.GetMount().MountFlags, "ro") {
+		return mode
+	}
+	mode = mode.Copy()
+	mode.GetMount().MountFlags = append(mode.GetMount().MountFlags, "ro")
+	return mode
+}
+
 func assignmentOf(tx store.ReadTx, v *api.Volume, status *api.VolumePublishStatus) *api.VolumeAssignment {
 	a := &api.VolumeAssignment{
 		ID: v.ID, VolumeID: v.VolumeInfo.VolumeID, VolumeContext: v.VolumeInfo.VolumeContext, PublishContext: status.PublishContext,
 		Driver:     &api.Driver{Name: clustervolume.PluginName(v.Spec.Driver.GetName()), Options: v.Spec.Driver.GetOptions()},
-		AccessMode: v.Spec.AccessMode,
+		AccessMode: enforced(v.Spec.AccessMode),
 	}
 	for _, ref := range v.Spec.Secrets {
 		if s := rules.VolumeSecret(tx, ref); s != nil { // engines know secrets only by their IDs

@@ -23,7 +23,7 @@ const (
 	rotated
 )
 
-// admit applies the labels of a spec, and checks its secret drivers. old is the spec that it replaces, or nil. spec must be a
+// admit applies the labels of a spec, and checks its cluster volumes. old is the spec that it replaces, or nil. spec must be a
 // shallow copy of the caller's.
 func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if store.Verbatim(tx) {
@@ -35,7 +35,12 @@ func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if from == Earlier {
 		old = spec // nothing in it is new
 	}
-	return errkind.Naming(from.readLabels(old, spec), store.Services.Noun(), spec.Annotations.Name)
+
+	err := from.readLabels(old, spec)
+	if err == nil && from != rotated { // one service must not block the rotation of a secret
+		err = checkClusterMounts(tx, old, spec)
+	}
+	return errkind.Naming(err, store.Services.Noun(), spec.Annotations.Name)
 }
 
 // readLabels sets the fields of a spec as its labels say, and resets those whose labels were removed.

@@ -1,6 +1,7 @@
 package engines
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strconv"
@@ -200,11 +201,11 @@ func privilegeRows() []setting {
 			x.want("capabilities", bits&(1<<chown|1<<kill|1<<netAdmin|1<<sysTime), pick(x, 1<<netAdmin|1<<kill, 1<<sysTime|1<<chown))
 		}),
 	}, {
-		fields: "task.container.privileges.no_new_privileges", since: 25,
+		fields: "task.container.privileges.no_new_privileges", needs: 25,
 		set:   func(x *trial) { x.c.Privileges = &api.Privileges{NoNewPrivileges: x.changed} },
 		check: each(func(x *trial, b *box) { x.want("flag", b.status("NoNewPrivs"), pick(x, 0, 1)) }),
 	}, {
-		fields: "task.container.privileges.seccomp: mode profile", since: 25,
+		fields: "task.container.privileges.seccomp: mode profile", needs: 25,
 		set: func(x *trial) {
 			x.c.Privileges.Seccomp = pick(x, &api.Privileges_SeccompOpts{Mode: api.Privileges_SeccompOpts_UNCONFINED},
 				&api.Privileges_SeccompOpts{Mode: api.Privileges_SeccompOpts_CUSTOM, Profile: []byte(noListening)})
@@ -215,7 +216,7 @@ func privilegeRows() []setting {
 			x.has(second, pick(x, "address already in use", "operation not permitted"))
 		}),
 	}, {
-		fields: "task.container.privileges.apparmor.mode", since: 25, unseen: "it needs a kernel with AppArmor; the engine gets the option",
+		fields: "task.container.privileges.apparmor.mode", needs: 25, unseen: "it needs a kernel with AppArmor; the engine gets the option",
 		set: func(x *trial) {
 			x.c.Privileges.Apparmor = &api.Privileges_AppArmorOpts{Mode: pick(x, api.Privileges_AppArmorOpts_DISABLED, 0)}
 		},
@@ -226,6 +227,7 @@ func privilegeRows() []setting {
 		fields: "task.container.privileges.selinux_context: disable user role type level",
 		unseen: "it needs a kernel with an SELinux policy; the engine gets the options",
 		set: func(x *trial) {
+			x.c.Privileges = cmp.Or(x.c.Privileges, &api.Privileges{})
 			x.c.Privileges.SelinuxContext = pick(x,
 				&api.Privileges_SELinuxContext{Disable: true}, &api.Privileges_SELinuxContext{User: "u", Role: "r", Type: "t", Level: "s0"})
 		},

@@ -26,6 +26,7 @@ type setting struct {
 	warns   [2]string // by round: parts of the warnings that the user must get, separated by |. Any other warning is a fault.
 	refused [2]string // by round: a part of the error, if the managers must refuse the spec
 	since   int       // engines before this version must ignore the field, and the user must be warned
+	needs   int       // engines before this version must get no task with the field
 	unseen  string    // why the effect may not be visible on this machine. check then follows the field as far as it can.
 }
 
@@ -133,7 +134,7 @@ func TestSettings(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
 	shared, fields := newBed(t), specFields(t)
-	for _, g := range settings() {
+	for _, g := range onEngine(shared.version, settings()) {
 		needsNewerEngine := slices.ContainsFunc(g.rows, func(row setting) bool { return row.since > shared.version })
 		if !g.fixed && !needsNewerEngine && os.Getenv("HOLDFAST_SOAK") == "" {
 			continue
@@ -147,6 +148,32 @@ func TestSettings(t *testing.T) {
 			g.try(newTrial(t, b, g), fields)
 		})
 	}
+}
+
+// onEngine moves the rows that an engine is too old for into groups of their own, whose tasks must wait.
+func onEngine(version int, groups []settingGroup) (all []settingGroup) {
+	for _, g := range groups {
+		var usable, waiting []setting
+		for _, row := range g.rows {
+			if row.needs <= version {
+				usable = append(usable, row)
+				continue
+			}
+			row.check = func(x *trial) {
+				if x.changed { // the first value of a row may be a default
+					x.fails("without Engine")
+				}
+			}
+			waiting = append(waiting, row)
+		}
+
+		if len(waiting) > 0 {
+			all = append(all, settingGroup{name: g.name + "-waiting", rows: waiting, fixed: true, grpc: g.grpc})
+		}
+		g.rows = usable
+		all = append(all, g)
+	}
+	return all
 }
 
 // try runs both rounds.

@@ -56,14 +56,12 @@ func volumeSettings() []settingGroup {
 			check: func(x *trial) { x.fails(x.c.Mounts[0].Source) },
 		}),
 		{name: "cluster-volume", fixed: true, ownBed: newPluginBed, rows: []setting{{
-			fields: "task.container.mounts: type readonly", warns: onChange("engines do not mount the cluster volume data read-only"),
+			fields: "task.container.mounts: type readonly",
 			set: func(x *trial) {
-				if !x.changed {
-					x.ctl("volume", "create", "--driver", "csi:latest", "--type", "mount", "--sharing", "all", "data")
-				}
-				x.mount(&api.Mount{Type: api.Mount_CLUSTER, Source: "data", Target: "/data", Readonly: x.changed})
+				x.ctl("volume", "create", "--driver", "csi:latest", "--type", "mount", "--sharing", pick(x, "all", "readonly"), x.word())
+				x.mount(&api.Mount{Type: api.Mount_CLUSTER, Source: x.word(), Target: "/data", Readonly: x.changed})
 			},
-			check: each(func(x *trial, b *box) { x.has(strings.Split(b.mount("/data"), ",")[0], "rw") }),
+			check: each(func(x *trial, b *box) { x.has(strings.Split(b.mount("/data"), ",")[0], pick(x, "rw", "ro")) }),
 		}}},
 	}
 }
@@ -113,7 +111,7 @@ func bindRows() []setting {
 		set:    func(x *trial) { bind(x, "flat", false, api.Mount_BindOptions{Nonrecursive: x.changed}) },
 		check:  each(func(x *trial, b *box) { x.want("the mount below", b.mount("/flat/below") != "", !x.changed) }),
 	}, {
-		fields: "task.container.mounts.bind_options: readonlynonrecursive readonlyforcerecursive", since: 25,
+		fields: "task.container.mounts.bind_options: readonlynonrecursive readonlyforcerecursive", needs: 25,
 		set: func(x *trial) {
 			bind(x, "deep", true, api.Mount_BindOptions{Readonlynonrecursive: !x.changed, Readonlyforcerecursive: x.changed})
 		},
@@ -134,7 +132,7 @@ func volumeRows() []setting {
 		},
 		check: each(func(x *trial, b *box) { x.want("the image's file", b.file("/seed/which"), pick(x, "", "seed")) }),
 	}, {
-		fields: "task.container.mounts.volume_options.subpath", since: 26,
+		fields: "task.container.mounts.volume_options.subpath", needs: 26,
 		set: func(x *trial) {
 			writeWhich(x.t, x.dir+"/parts/"+x.word())
 			options := &api.Mount_VolumeOptions{Subpath: x.word(), DriverConfig: onDirectory(x.dir + "/parts")}

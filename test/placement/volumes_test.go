@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -44,6 +45,9 @@ func volumeServices() (all []*api.ServiceSpec) {
 		s := named(name)
 		s.GetReplicated().Replicas = replicas
 		s.Update = &api.UpdateConfig{Parallelism: 1, Order: order, FailureAction: api.UpdateConfig_CONTINUE}
+		if name == "reader" {
+			s.Annotations.Labels = map[string]string{servicelabel.ShareVolumes: "true"}
+		}
 		for _, source := range sources {
 			c := s.Task.GetContainer()
 			c.Mounts = append(c.Mounts, &api.Mount{Type: api.Mount_CLUSTER, Source: source, Target: "/" + source, Readonly: name == "reader"})

@@ -33,7 +33,9 @@ func (d *driver) NodeStageVolume(ctx context.Context, r *csi.NodeStageVolumeRequ
 			return nil
 		case "":
 			v.Staged[d.node] = r.StagingTargetPath
-			return d.mounts.mount(d.dir.data(r.VolumeId), r.StagingTargetPath, false)
+			// Real drivers apply the mount flags here, where they mount the file system. The bind mounts of it inherit them.
+			isReadOnly := slices.Contains(r.VolumeCapability.GetMount().GetMountFlags(), "ro")
+			return d.mounts.mount(d.dir.data(r.VolumeId), r.StagingTargetPath, isReadOnly)
 		}
 		return status.Error(codes.FailedPrecondition, "the volume is staged at another path")
 	})
@@ -52,7 +54,8 @@ func (d *driver) NodePublishVolume(ctx context.Context, r *csi.NodePublishVolume
 			return nil
 		}
 		v.Published[d.node] = append(v.Published[d.node], r.TargetPath)
-		return d.mounts.mount(r.StagingTargetPath, r.TargetPath, r.Readonly)
+		isReadOnly := r.Readonly || slices.Contains(r.VolumeCapability.GetMount().GetMountFlags(), "ro")
+		return d.mounts.mount(r.StagingTargetPath, r.TargetPath, isReadOnly)
 	})
 }
 

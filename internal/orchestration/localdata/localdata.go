@@ -98,6 +98,8 @@ func Waiting(service, node, refusal, argument string) taskreason.Status {
 		wayOut = "activate the node, or " + wayOut
 	case taskreason.Resources:
 		wayOut = "make room on that node, or reserve less"
+	case taskreason.OldEngine:
+		wayOut = "upgrade that engine, or remove the setting"
 	case taskreason.HostPort:
 		wayOut = "free the port on that node, or publish another one"
 	case taskreason.Removed:

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 )
@@ -116,5 +118,13 @@ func TestEngines(t *testing.T) {
 		if got := strings.Join(Engines(spec, nodes), "\n"); got != want {
 			t.Errorf("%s: got %q, want %q", constraint, got, want)
 		}
+	}
+
+	// The scheduler avoids the engine that is too old for both settings.
+	spec := database()
+	spec.Task.GetContainer().Privileges = &api.Privileges{NoNewPrivileges: true}
+	spec.Task.GetContainer().Healthcheck = &api.HealthConfig{StartInterval: &types.Duration{Seconds: 1}}
+	if got := Engines(spec, nodes); len(got) > 0 {
+		t.Errorf("with an essential setting: got %q", got)
 	}
 }

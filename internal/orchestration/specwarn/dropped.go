@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/orchestration/servicelabel"
 )
 
 // droppedByEngines returns the warnings about what every engine leaves out when it turns a task into a container.
@@ -17,7 +18,8 @@ func droppedByEngines(s *api.ServiceSpec) (all []string) {
 		}
 	}
 	for _, m := range c.GetMounts() {
-		if m.GetType() == api.Mount_CLUSTER && m.Readonly {
+		// Without the label, such a mount is read-only or refused.
+		if m.GetType() == api.Mount_CLUSTER && m.Readonly && servicelabel.IsShared(s, &s.Task, m) {
 			all = append(all, fmt.Sprintf("engines do not mount the cluster volume %s read-only: "+
 				"only its driver can prevent writes, if the volume has the sharing mode readonly", m.Source))
 		}

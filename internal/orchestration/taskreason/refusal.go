@@ -20,6 +20,7 @@ const (
 	EarlierCopy     = "EARLIER_COPY"     // the argument is the volume's name
 	OtherSlot       = "OTHER_SLOT"       // the argument is the volume's name
 	Plugin          = "PLUGIN"           // the argument is the type and the name, such as "log fluentd"
+	OldEngine       = "OLD_ENGINE"       // the argument is the version that is needed and the setting, such as "25 no-new-privileges"
 	Topology        = "TOPOLOGY"         // the argument is the volume's name
 	VolumeElsewhere = "VOLUME_ELSEWHERE" // the argument is the volume's name
 	DriverRefuses   = "DRIVER_REFUSES"   // the argument is the volume's name
@@ -60,6 +61,8 @@ func Words(code, argument string) string {
 		return "holding the volume " + argument + " of another slot"
 	case Plugin:
 		return "without the " + strings.Replace(argument, " ", " plugin ", 1)
+	case OldEngine:
+		return "without Engine " + strings.Replace(argument, " ", " or later for ", 1)
 	case Topology:
 		return "outside the topology of the volume " + argument
 	case VolumeElsewhere:

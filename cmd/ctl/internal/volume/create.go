@@ -35,9 +35,9 @@ As in docker, the default type is block. Docker does not let a container open su
 
 With --scope single, all tasks of the volume run on one node. --sharing says which tasks can use it at the same time:
   none       one task
-  onewriter  one task that writes, and others that mount it read-only
+  onewriter  one task that writes, and readers with the label holdfast.share-volumes=true, which nothing keeps from writing
   readonly   any number of tasks that mount it read-only
-  all        any number of tasks
+  all        any number of tasks, which cannot mount it read-only
 
 A mount with the source group:NAME gets any available volume of the group. A task gets the same volume as its
 predecessor, if the task history still has the predecessor. A secret cannot be removed while a volume needs it.

@@ -32,6 +32,7 @@ type demand struct {
 	constraints constraint.Set
 	unmet       []refusal // for each of the constraints
 	plugins     []plugin
+	settings    []task.NewerSetting // those that an engine must know
 	amounts     []amount
 	networks    []string
 	attached    []*api.Network              // those that its spec names
@@ -49,6 +50,7 @@ func (v *view) demandOf(s *api.Service, t *api.Task) *demand {
 	p, ports := t.Spec.Placement, s.Spec.Endpoint.GetPorts()
 	d := &demand{version: versionOf(t), placement: p, constraints: constraint.ParseSet(p.GetConstraints()), amounts: amountsOf(&t.Spec, ports)}
 	d.unmet = unmetConstraints(p.GetConstraints())
+	d.settings = task.EssentialSettings(&t.Spec)
 	needs := func(kind, name, builtIn string) {
 		if name != "" && name != builtIn {
 			d.plugins = append(d.plugins, plugin{kind, name})
@@ -75,7 +77,7 @@ func (v *view) demandOf(s *api.Service, t *api.Task) *demand {
 			needs(networkPlugin, cmp.Or(n.DriverState, n.Spec.DriverConfig).GetName(), "")
 		}
 	}
-	d.shape = fmt.Sprintf("%q %v %q %v", p.GetConstraints(), p.GetPlatforms(), d.plugins, d.amounts)
+	d.shape = fmt.Sprintf("%q %v %q %v %v", p.GetConstraints(), p.GetPlatforms(), d.plugins, d.settings, d.amounts)
 	if p.GetMaxReplicas() > 0 {
 		d.shape += fmt.Sprint(s.ID, " ", p.MaxReplicas)
 	}

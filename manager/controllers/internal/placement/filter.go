@@ -3,6 +3,7 @@ package placement
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"holdfast/api"
@@ -92,6 +93,11 @@ func (h *host) unfit(d *demand) refusal {
 	}
 	if why := d.avoids[h.id]; why != nil {
 		return refusal(why.Code).with(why.Argument)
+	}
+	for _, s := range d.settings {
+		if s.IsDroppedBy(h.node.Node) {
+			return refusal(taskreason.OldEngine).with(strconv.Itoa(s.Since) + " " + s.Name)
+		}
 	}
 	for _, p := range d.plugins {
 		if !hasPlugin(h.node.Description.GetEngine(), p) {

@@ -90,6 +90,44 @@ func TestPlugins(t *testing.T) {
 	}
 }
 
+func TestEngineVersions(t *testing.T) {
+	type container = api.ContainerSpec
+	subpath := container{Mounts: []*api.Mount{{Type: api.Mount_VOLUME, VolumeOptions: &api.Mount_VolumeOptions{Subpath: "a"}}}}
+	recursive := container{Mounts: []*api.Mount{{BindOptions: &api.Mount_BindOptions{Readonlyforcerecursive: true}}}}
+	seccomp := &api.Privileges{Seccomp: &api.Privileges_SeccompOpts{Mode: api.Privileges_SeccompOpts_CUSTOM}}
+	apparmor := &api.Privileges{Apparmor: &api.Privileges_AppArmorOpts{Mode: api.Privileges_AppArmorOpts_DISABLED}}
+	for name, c := range map[string]struct {
+		spec         container
+		engine, want string
+	}{
+		"a subpath":                   {subpath, "25.0.5", "without Engine 26 or later for the subpath of a volume"},
+		"a subpath on a newer engine": {subpath, "26.1.5+dfsg1", "on a"},
+		"an engine without a version": {subpath, "dev", "on a"},
+		"a read-only tree":            {recursive, "24.0.9", "Engine 25 or later for a recursively read-only bind mount"},
+		"no new privileges":           {container{Privileges: &api.Privileges{NoNewPrivileges: true}}, "20.10.24", "for no-new-privileges"},
+		"a seccomp profile":           {container{Privileges: seccomp}, "20.10.24", "for the seccomp profile"},
+		"an AppArmor mode":            {container{Privileges: apparmor}, "20.10.24", "for the AppArmor mode"},
+		"a harmless setting":          {container{OomScoreAdj: 1}, "20.10.24", "on a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, "a")
+			install := func(version string) {
+				change(w, store.Nodes, "a", func(n *api.Node) { n.Description.Engine = &api.EngineDescription{EngineVersion: version} })
+			}
+			install(c.engine)
+			w.service("s", func(s *api.ServiceSpec) { s.Task.Runtime = &api.TaskSpec_Container{Container: &c.spec} })
+			w.service("plain")
+			w.task("s.1")
+			w.task("plain.1")
+			w.want("s.1", c.want)
+			w.want("plain.1", "on a")
+
+			install("28.5.2")
+			w.want("s.1", "on a")
+		})
+	}
+}
+
 func TestAssignedAt(t *testing.T) {
 	w := newWorld(t, "a")
 	w.service("s")

@@ -27,6 +27,11 @@ func TestVolumeNeed(t *testing.T) {
 			s.mounts = append(s.mounts, &api.Mount{Type: api.Mount_CLUSTER, Source: source, Target: "/second"})
 		}
 	}
+	reads := func(s *setup) { s.mounts[0].Readonly = true }
+	sharing := func(mode api.VolumeAccessMode_Sharing) func(*setup) {
+		return func(s *setup) { s.volume.Spec.AccessMode.Sharing = mode }
+	}
+	const writable = "volume data would be writable, because engines ignore readonly unless its sharing is readonly; "
 	for name, c := range map[string]struct {
 		changes []func(*setup)
 		want    string
@@ -52,6 +57,16 @@ func TestVolumeNeed(t *testing.T) {
 		"read-only": {
 			[]func(*setup){func(s *setup) { s.volume.Spec.AccessMode.Sharing = api.VolumeAccessMode_READ_ONLY }},
 			"volume data is read-only, but the mount is not",
+		},
+		"a reader of a read-only volume": {[]func(*setup){reads, sharing(api.VolumeAccessMode_READ_ONLY)}, "[data]"},
+		"a reader of a writable volume":  {[]func(*setup){reads}, writable + "remove readonly from the mount"},
+		"a reader beside a writer": {
+			[]func(*setup){reads, sharing(api.VolumeAccessMode_ONE_WRITER)},
+			writable + "if the program does not write, add the label holdfast.share-volumes=true",
+		},
+		"a subpath": {
+			[]func(*setup){func(s *setup) { s.mounts[0].VolumeOptions = &api.Mount_VolumeOptions{Subpath: "a"} }},
+			"volume data would be mounted whole, because engines ignore the subpath of a cluster volume; remove the subpath from the mount",
 		},
 	} {
 		volume := func(name, group string) *api.Volume {

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -73,6 +74,12 @@ func (u *volumeUse) offer(t *api.Task, m *api.Mount, v *api.Volume) (o offer, re
 	case v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_READ_ONLY && !m.Readonly:
 		return o, name + " is read-only, but the mount is not"
 	}
+
+	service := store.Services.Get(u.tx, t.ServiceID).GetSpec()
+	if why, wayOut := rules.ExcessAccess(&service, m, v); why != "" {
+		return o, why + "; " + wayOut
+	}
+
 	o = offer{Volume: v, rank: unused}
 	isUnrestricted := !task.IsSingleNode(v) && v.Spec.AccessMode.GetSharing() == api.VolumeAccessMode_ALL
 	if isUnrestricted && v.Spec.Group == "" {

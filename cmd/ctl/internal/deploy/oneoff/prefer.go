@@ -52,7 +52,8 @@ func (r *Runner) findPreference(ctx context.Context, s *api.Service, tasks []*ap
 	constraints := constraint.ParseSet(placement.GetConstraints())
 	for n := range maps.Values(nodes) {
 		isActive := kinds.IsWorker(n) && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
-		if isActive && constraints.Matches(constraint.WithRole(n, nil)) && constraint.RunsOn(placement.GetPlatforms(), n) {
+		canRun := constraint.RunsOn(placement.GetPlatforms(), n) && !task.IsTooOld(n, &s.Spec.Task)
+		if isActive && canRun && constraints.Matches(constraint.WithRole(n, nil)) {
 			p.usable = append(p.usable, n)
 		}
 	}
