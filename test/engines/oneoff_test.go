@@ -47,8 +47,12 @@ func TestOneOff(t *testing.T) {
 	e.must("tag", e.image(), "app:1")
 	e.must("swarm", "join", "--token", strings.TrimSpace(m.ctl("cluster", "token", "worker", "-q")), machines[1].IP+":2377")
 
+	stack, knowsSecurityOptions := oneOffStack, e.apiVersion() >= "1.44"
+	if !knowsSecurityOptions { // such an engine would get no task
+		stack = strings.Replace(stack, `security_opt: ["no-new-privileges:true"]`, "", 1)
+	}
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "shop.yml"), []byte(oneOffStack), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "shop.yml"), []byte(stack), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	check := func(line string, code int, stdout, stderr string) {
@@ -61,11 +65,11 @@ func TestOneOff(t *testing.T) {
 	}
 
 	check("ctl stack deploy -c shop.yml shop", 0, "", "")
-	check("ctl stack deploy -d -c shop.yml shop", 0, "", "app:1; to deploy what was last pushed")
+	check("ctl stack deploy -d -c shop.yml shop", 0, "", "nothing to change")
 	proc := "/proc/" + e.must("inspect", "--format", "{{.State.Pid}}", e.must("ps", "-q"))
 	check("grep -E ' /(dev/shm|scratch) ' "+proc+"/mounts | sort -k2", 0, `^.*size=131072k.*\n.*size=2048k`, "")
 	check("grep Groups "+proc+"/status", 0, "4242", "")
-	if e.apiVersion() >= "1.44" {
+	if knowsSecurityOptions {
 		check("grep NoNewPrivs "+proc+"/status", 0, "1", "")
 	}
 
