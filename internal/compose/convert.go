@@ -21,6 +21,7 @@ type converter struct {
 	usedNetworks    map[string]bool // by key, the networks that services are attached to
 	usedVolumes     map[string]bool // by key, the volumes that services mount
 	usesHostNetwork bool            // a service has it as its network_mode
+	isolated        []string        // the keys of the networks for the services with network_mode: none
 }
 
 func newConverter(stack string, project *types.Project, model map[string]any, rep *report) *converter {

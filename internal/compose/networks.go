@@ -18,6 +18,7 @@ const (
 	defaultNetworkDriver = "overlay"
 	defaultIPAMDriver    = "default"
 	hostNetwork          = "host" // the name of the predefined network, and the network_mode
+	noNetwork            = "none"
 )
 
 // predefined reports whether every Docker node has a network with this name. These networks do not support aliases.
@@ -32,7 +33,7 @@ func (c *converter) attachments(path, key string, s types.ServiceConfig) ([]*api
 	case s.NetworkMode != "" && len(networks) > 0:
 		return nil, fmt.Errorf("%s: network_mode and networks cannot be used together", path)
 	case s.NetworkMode != "":
-		return c.attachmentsForMode(path+".network_mode", s.NetworkMode)
+		return c.attachmentsForMode(path+".network_mode", key, s.NetworkMode)
 	case len(networks) == 0:
 		networks = map[string]*types.ServiceNetworkConfig{defaultNetwork: nil}
 	}
@@ -60,14 +61,17 @@ func (c *converter) attachments(path, key string, s types.ServiceConfig) ([]*api
 	return list, nil
 }
 
-// attachmentsForMode converts network_mode. A task without a network gets the engine's bridge, and with it a way to the outside.
-func (c *converter) attachmentsForMode(path, mode string) ([]*api.NetworkAttachmentConfig, error) {
+// attachmentsForMode converts network_mode.
+func (c *converter) attachmentsForMode(path, key, mode string) ([]*api.NetworkAttachmentConfig, error) {
 	switch {
 	case mode == hostNetwork:
 		c.usesHostNetwork = true
 		return []*api.NetworkAttachmentConfig{{Target: hostNetwork}}, nil
-	case mode == "none":
-		return nil, fmt.Errorf("%s: a task always has a network; to cut it off, give it only a network of its own with internal: true", path)
+	case mode == "bridge": // that is what a task without a network gets
+		return nil, nil
+	case mode == noNetwork: // the closest is a network that has no other service, and no way to the outside
+		c.isolated = append(c.isolated, key+"_"+noNetwork)
+		return []*api.NetworkAttachmentConfig{{Target: c.scoped(key+"_"+noNetwork, "")}}, nil
 	case strings.HasPrefix(mode, "service:"), strings.HasPrefix(mode, "container:"):
 		return nil, fmt.Errorf("%s: a task cannot share the network of another container, and its traffic would bypass that one; "+
 			"attach both to a network, or run both programs in one container", path)
@@ -95,6 +99,12 @@ func (c *converter) networks(r *holdfast.DeployRequest) error {
 			continue
 		}
 		all[key] = n
+	}
+	for _, key := range c.isolated {
+		if _, isTaken := c.project.Networks[key]; isTaken {
+			return fmt.Errorf("networks.%s: a service with network_mode: none needs this name; choose another", key)
+		}
+		all[key] = types.NetworkConfig{Internal: true}
 	}
 	for _, key := range sortedKeys(all) {
 		n := all[key]

@@ -19,7 +19,6 @@ func TestKeysThatMustNotBeIgnored(t *testing.T) {
 		web("scale: 0"):                                                  "set deploy.replicas instead",
 		web("network_mode: 'service:vpn'"):                               "cannot share the network",
 		web("network_mode: 'container:vpn'"):                             "cannot share the network",
-		web("network_mode: none"):                                        "internal: true",
 		web("entrypoint: []"):                                            "add the key command",
 		web() + "jobs: {backup: {image: x, triggers: {manual: true}}}":   "jobs: cannot be applied",
 		web("networks: [n]") + "networks: {n: {enable_ipv4: false}}":     "networks.n.enable_ipv4: cannot be applied",

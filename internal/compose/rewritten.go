@@ -32,7 +32,8 @@ func (s *sources) restoreValues(model map[string]any, docs []document) (restored
 		for name, object := range mappings(model, section) {
 			found := restoreIn(object, s.definitions(docs, section, name), k[anyKey], "")
 			for _, r := range found {
-				if r.service = name; section == "services" {
+				r.service = name
+				if section == "services" {
 					restored = append(restored, r)
 				}
 			}

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -30,9 +31,12 @@ func (c *converter) service(key string, s types.ServiceConfig) (api.ServiceSpec,
 	}
 	spec.Annotations = api.Annotations{Name: name, Labels: c.labels(deploy.Labels)}
 	spec.Annotations.Labels[labelImage] = s.Image
-	if s.NetworkMode == hostNetwork && len(s.Ports) > 0 {
-		c.report.ignoredBecause(path+".ports", "the service uses the ports of the host's network")
+	if (s.NetworkMode == hostNetwork || s.NetworkMode == noNetwork) && len(s.Ports) > 0 {
+		c.report.ignoredBecause(path+".ports", "no port can be published with network_mode: "+s.NetworkMode)
 		s.Ports = nil
+	}
+	if s.NetworkMode == noNetwork { // nobody could call a virtual IP
+		deploy.EndpointMode = cmp.Or(deploy.EndpointMode, "dnsrr")
 	}
 	if spec.Endpoint, err = endpoint(path, deploy.EndpointMode, s.Ports); err != nil {
 		return spec, err

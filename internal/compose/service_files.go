@@ -103,13 +103,15 @@ func readLines(name string, isRaw bool, env lookUp) (map[string]fileValue, error
 		switch {
 		case raw == "":
 			var isInherited bool
-			if value, isInherited = env(key); !isInherited && !hasEquals {
+			value, isInherited = env(key)
+			if !isInherited && !hasEquals {
 				continue
 			}
 			raw = value
 		case !isRaw:
 			var isClosed bool
-			if value, isClosed = unquoted(raw, lines[i+1:]); !isClosed {
+			value, isClosed = unquoted(raw, lines[i+1:])
+			if !isClosed {
 				return nil, fmt.Errorf("%s: a quote is not closed; if it is part of the value, give the env_file format: raw", place)
 			}
 			i += strings.Count(value, "\n")

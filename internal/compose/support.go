@@ -55,7 +55,7 @@ func serviceKeys() keys {
 		"group_add": nil, "security_opt": nil, "shm_size": nil, "tmpfs": nil,
 		"cpus": nil, "mem_limit": nil, "pids_limit": nil, // unless deploy has the same limit
 		"restart":         nil, // unless there is a deploy.restart_policy
-		"network_mode":    nil, // only with the value host
+		"network_mode":    nil,
 		"ulimits":         {anyKey: {"soft": nil, "hard": nil}},
 		"credential_spec": {"config": nil, "file": nil, "registry": nil},
 		"logging":         {"driver": nil, "options": nil},

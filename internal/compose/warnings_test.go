@@ -81,11 +81,11 @@ var warningTests = []struct {
 	{
 		name: "ports in the host's network",
 		file: web("network_mode: host", "ports: ['80:80']"),
-		want: []string{"services.web.ports: ignored: the service uses the ports of the host's network"},
+		want: []string{"services.web.ports: ignored: no port can be published with network_mode: host"},
 	},
 	{
 		name: "network_mode",
-		file: web("network_mode: bridge"),
+		file: web("network_mode: other"),
 		want: []string{"services.web.network_mode: ignored: the service is not attached to any network"},
 	},
 	{

@@ -189,6 +189,9 @@ func requestedObjects(tx store.ReadTx, p *plan) objectSet {
 		it := &p.volumes.items[i]
 		set.add(holdfast.Kind_KIND_VOLUME, &entry{name: it.name, object: fixedPart(tx, &it.spec)})
 	}
+	networks().addExternal(tx, set, p.stack, p.networks)
+	secrets().addExternal(tx, set, p.stack, p.secrets)
+	configs().addExternal(tx, set, p.stack, p.configs)
 	n := names{tx: tx, requested: set}
 	for i := range p.services.items {
 		set.add(holdfast.Kind_KIND_SERVICE, serviceEntry("", &p.services.items[i].spec, n))
@@ -239,12 +242,26 @@ func (k kind[T, S]) addStoredData(set objectSet, all []T, used map[string]bool, 
 	for _, picked := range []func(T) bool{
 		func(o T) bool { return deployed == nil && k.labels(o)[nameLabel] == "" }, // created by docker stack deploy
 		func(o T) bool { return used[o.GetID()] },
-		func(o T) bool { return released[o.GetID()] },
+		func(o T) bool { return released[o.GetID()] && !isReplaced(deployed, o.GetID()) },
 	} {
 		for _, o := range all {
 			if picked(o) {
 				set.add(k.table.Kind(), k.storedEntry(names{}, o))
 			}
+		}
+	}
+}
+
+// addExternal adds the objects of the stack that a request names as external. A deployment keeps those as they are.
+func (k kind[T, S]) addExternal(tx store.ReadTx, set objectSet, stack string, want wanted[S]) {
+	var zero T
+	for _, name := range want.external {
+		o := k.named(tx, objectName(name))
+		if o == zero || !k.belongsTo(stack, o) {
+			continue
+		}
+		if e := k.storedEntry(names{}, o); set[k.table.Kind()][strings.ToLower(e.name)] == nil {
+			set.add(k.table.Kind(), e)
 		}
 	}
 }

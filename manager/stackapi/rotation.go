@@ -70,6 +70,15 @@ func requestedID(used []api.Release_Object, name string) (id string) {
 	return id
 }
 
+// isReplaced reports whether a release lists an object only because a rotation has replaced it.
+func isReplaced(r *api.Release, id string) bool {
+	used := slices.Concat(r.Secrets, r.Configs)
+	return slices.ContainsFunc(used, func(o api.Release_Object) bool {
+		hasItsName := func(other api.Release_Object) bool { return strings.EqualFold(other.Name, o.ObjectName) }
+		return o.ID == id && o.Name == "" && slices.ContainsFunc(used, hasItsName)
+	})
+}
+
 // lastDeployment returns the release whose files the stack has now, or nil. A rollback stands for the release that it returns to, and
 // Docker's clients cannot deploy new data.
 func (rs releases) lastDeployment() *api.Release {

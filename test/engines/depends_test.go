@@ -19,17 +19,17 @@ services:
   db:
     image: %[1]s
     command: [after, 3s, db]
-    network_mode: none
+    network_mode: bridge
     healthcheck: {test: [CMD, /app, get, "http://127.0.0.1:8080"], interval: 300ms, timeout: 5s, retries: 100}
   migrate:
     image: %[1]s
     command: [after, 1s, "true"]
-    network_mode: none
+    network_mode: bridge
     depends_on: {db: {condition: service_healthy}}
   web:
     image: %[1]s
     command: [web]
-    network_mode: none
+    network_mode: bridge
     depends_on: {db: {condition: service_healthy}, migrate: {condition: service_completed_successfully}}
 `
 

@@ -93,7 +93,7 @@ func (l *lifecycle) writeData(version int) string {
 	return l.write("settings.yml", fmt.Sprintf(`
 services:
   %s: {configs: [settings]}
-  sidecar: {image: 'sidecar:1', configs: [settings], network_mode: none}
+  sidecar: {image: 'sidecar:1', configs: [settings], network_mode: bridge}
 configs: {settings: {content: '%s'}}
 `, strings.TrimPrefix(l.app.changed, "app_"), settings(version)))
 }

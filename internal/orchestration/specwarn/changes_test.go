@@ -62,7 +62,6 @@ func TestChanges(t *testing.T) {
 	startFirst := func(s *api.ServiceSpec) { s.Update = &api.UpdateConfig{Order: api.UpdateConfig_START_FIRST} }
 	global := func(s *api.ServiceSpec) { s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }
 	moved := func(s *api.ServiceSpec) { s.Task.Networks[0].Target = "front" }
-	forced := func(s *api.ServiceSpec) { s.Task.ForceUpdate++ }
 	added := aliases("sql", "pg")
 	running := &api.Task{NodeID: "one", DesiredState: api.TaskState_RUNNING, Status: api.TaskStatus{State: api.TaskState_RUNNING}}
 	for name, c := range map[string]struct {

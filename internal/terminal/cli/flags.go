@@ -25,7 +25,7 @@ func ExplainFlagError(err error) error {
 		why = "must be a non-negative integer"
 	case kind == "int":
 		why = "must be an integer"
-	case kind == "bool":
+	case kind == "bool" && errors.Is(err, strconv.ErrSyntax):
 		why = "must be true or false"
 	case kind == "duration":
 		why = "must be a duration such as 30s, 1h30m or 30d"

@@ -24,20 +24,20 @@ func (w *world) compose() string {
 	}
 	services := "services:"
 	if w.file.added != "" {
-		services += fmt.Sprintf("\n  added: {image: %q, network_mode: none}", w.file.added)
+		services += fmt.Sprintf("\n  added: {image: %q, network_mode: bridge}", w.file.added)
 	}
 	mounts, volumes := w.storage()
 	return services + fmt.Sprintf(`
-  %s: {%simage: %q, network_mode: none, deploy: {update_config: &others {failure_action: %s}, labels: {holdfast.sticky: "%t"}}}
-  worker: {image: %q, network_mode: none, deploy: {update_config: *others}}
+  %s: {%simage: %q, network_mode: bridge, deploy: {update_config: &others {failure_action: %s}, labels: {holdfast.sticky: "%t"}}}
+  worker: {image: %q, network_mode: bridge, deploy: {update_config: *others}}
   migrate:
     image: %q
-    network_mode: none
+    network_mode: bridge
     depends_on: [%s]
     deploy: {mode: replicated-job, restart_policy: {condition: none}}
   web:
     image: %q
-    network_mode: none
+    network_mode: bridge
     secrets: [key]
     depends_on: {migrate: {condition: service_completed_successfully}}
     deploy:

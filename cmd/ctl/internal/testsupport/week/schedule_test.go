@@ -17,7 +17,7 @@ func scheduleFile(replicas int) string {
 services:
   job:
     image: report:1-%s
-    network_mode: none
+    network_mode: bridge
     deploy:
       mode: replicated-job
       replicas: %d
