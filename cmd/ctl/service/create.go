@@ -87,6 +87,9 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err := o.refs.check(); err != nil {
 		return err
 	}
+	if err := o.refs.checkVariables(container(spec).Env); err != nil {
+		return err
+	}
 	add, err := o.refs.resolve(ctx, c)
 	if err != nil {
 		return err

@@ -64,6 +64,20 @@ func (r *references) check() error {
 	return nil
 }
 
+// checkVariables refuses a command that gives a variable both a secret and a value. Otherwise the secret would replace the value, as it
+// does with one that is stored. given has the variables that the other flags set. Call check first.
+func (r *references) checkVariables(given []string) error {
+	for _, v := range r.secrets {
+		ref, _ := values.ParseSecretReference(v)
+		for _, name := range ref.Env {
+			if slices.Contains(keysOf(given), name) {
+				return cli.Usagef("--%s: the variable %s has both a secret and a value; remove one of the two", r.names[1], name)
+			}
+		}
+	}
+	return nil
+}
+
 // resolve looks up the named objects and returns the edit that adds them. Call check first.
 func (r *references) resolve(ctx context.Context, c *client.Client) (edit, error) {
 	networks, err := r.resolveNetworks(ctx, c)

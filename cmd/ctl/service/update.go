@@ -98,7 +98,12 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return err
 	}
 	apply := func(spec *api.ServiceSpec) error {
-		for _, edit := range []edit{removeRefs, o.edits.apply, add} {
+		before := slices.Clone(spec.Task.GetContainer().GetEnv())
+		checkVariables := func(spec *api.ServiceSpec) error {
+			isStored := func(entry string) bool { return slices.Contains(before, entry) }
+			return o.refs.checkVariables(slices.DeleteFunc(slices.Clone(spec.Task.GetContainer().GetEnv()), isStored))
+		}
+		for _, edit := range []edit{removeRefs, o.edits.apply, checkVariables, add} {
 			if err := edit(spec); err != nil {
 				return err
 			}

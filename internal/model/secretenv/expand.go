@@ -48,6 +48,10 @@ type expansion struct {
 }
 
 func (x expansion) valueOf(v Variable, at string) (string, error) {
+	if v.Name == "" { // an engine would quote the value in its error
+		return "", errNoName(at)
+	}
+
 	var value strings.Builder
 	for _, p := range v.parts {
 		text := p.text
@@ -100,8 +104,13 @@ func (x expansion) read(target string, v Variable, at string) (string, error) {
 		return "", refuse("it has a NUL byte, or is not UTF-8")
 	}
 
-	x.values[target] = withoutFinalNewline(string(s.Spec.Data))
+	x.values[target] = Value(s.Spec.Data)
 	return x.values[target], nil
+}
+
+// Value returns the data of a secret without what editors add: a byte order mark, and a final newline.
+func Value(data []byte) string {
+	return withoutFinalNewline(strings.TrimPrefix(string(data), "\uFEFF"))
 }
 
 func isText(s string) bool { return utf8.ValidString(s) && !strings.Contains(s, "\x00") }

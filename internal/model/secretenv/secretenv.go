@@ -42,11 +42,15 @@ func Of(c *api.ContainerSpec) (all []Variable) {
 			continue
 		}
 
-		if parts := split(value); slices.ContainsFunc(parts, func(p part) bool { return p.isSecret }) {
+		if parts := split(value); usesSecret(parts) {
 			all = append(all, Variable{Index: i, Name: name, parts: parts})
 		}
 	}
 	return all
+}
+
+func usesSecret(parts []part) bool {
+	return slices.ContainsFunc(parts, func(p part) bool { return p.isSecret })
 }
 
 // split returns the parts of a template, or nil if it has an action that is neither a secret nor a quoted string.

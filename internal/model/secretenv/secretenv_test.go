@@ -42,6 +42,7 @@ func TestExpand(t *testing.T) {
 		"a raw string, twice":         {"A={{secret `key`}}{{secret `key`}}", "x", "A=xx"},
 		"one newline is dropped":      {Entry("A", "key"), "a\nb\n\n", "A=a\nb\n"},
 		"so is that of Windows":       {Entry("A", "key"), "a\r\n", "A=a"},
+		"so is a byte order mark":     {Entry("A", "key"), "\uFEFFa\r\n", "A=a"},
 		"spaces stay":                 {Entry("A", "key"), " a\r", "A= a\r"},
 		"a template stays text":       {Entry("A", "key"), `{{.Task.ID}} {{secret "key"}} "\`, `A={{.Task.ID}} {{secret "key"}} "\`},
 		"braces meet across the edge": {`A={{secret "key"}}{x}}`, "{", "A={{x}}"},
@@ -117,4 +118,30 @@ func FuzzExpand(f *testing.F) {
 			t.Errorf("the container gets %q for the secret %q", got, data)
 		}
 	})
+}
+
+func TestNames(t *testing.T) {
+	secret := Entry("A", "key")
+	for name, c := range map[string]struct {
+		env     []string
+		refusal string
+	}{
+		"an empty name":           {[]string{Entry("", "key")}, "has no name"},
+		"only a secret":           {[]string{`{{secret "key"}}`}, "has no name"},
+		"a secret as the name":    {[]string{`{{secret "key"}}=1`}, "has no name"},
+		"a value before a secret": {[]string{"A=1", secret}, "both a secret and another value"},
+		"a value after a secret":  {[]string{secret, "B=1", "A="}, "both a secret and another value"},
+		"unset after a secret":    {[]string{secret, "A"}, "both a secret and another value"},
+		"the same secret twice":   {[]string{secret, secret}, ""},
+		"two plain values":        {[]string{secret, "B=1", "B=2"}, ""},
+	} {
+		container := containerWith(c.env...)
+		_, err := Expand(container, holding(api.SecretSpec{Data: []byte("sesame")}))
+		if err == nil {
+			err = CheckNames(container)
+		}
+		if isRefused := err != nil; isRefused != (c.refusal != "") || (isRefused && !strings.Contains(err.Error(), c.refusal)) {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
 }

@@ -37,6 +37,10 @@ type templateContext struct {
 // Templates refuses templates that a worker could not expand, by expanding them for a made-up task. The container
 // must have passed checkContainer. It is nil for other runtimes.
 func Templates(at string, service *api.Annotations, c *api.ContainerSpec) error {
+	if err := secretenv.CheckNames(c); err != nil {
+		return errkind.Within(err, at)
+	}
+
 	x := expansion{at: at, service: service}
 	x.expand(c.GetHostname(), "hostname")
 
