@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
+	"holdfast/manager/state/store"
 )
 
 // entry is a call as the audit log shows it. It never contains input, output or environment variables.
@@ -24,10 +25,13 @@ type entry struct {
 	phase   string
 	started time.Time
 	exit    *holdfast.ContainerExit // nil until a command has ended
+
+	secret func(id string) *api.Secret // returns nil for one that was removed
 }
 
 func (s *Server) newEntry(ctx context.Context, b *holdfast.ContainerBegin, t *api.Task) *entry {
 	e := &entry{record: s.cfg.Audit, begin: b, task: t, node: nodeName(s.cfg.Root(), t.NodeID), started: time.Now()}
+	e.secret = func(id string) *api.Secret { return store.Secrets.Get(s.cfg.Root(), id) }
 	e.event = call.Event{Caller: call.CallerFrom(ctx), Method: holdfast.Containers_Open_FullMethodName, Container: e}
 	if message, err := call.MessageOf(ctx); err != nil {
 		e.invalid = err

@@ -66,7 +66,7 @@ func (e engine) perform(ctx context.Context, peer *stream, call *entry) (err err
 	case b.GetFindVolumes() != nil:
 		return errkind.Naming(e.findVolumes(ctx, b.GetFindVolumes().Names, peer), store.Nodes.Noun(), call.node)
 	default:
-		err = e.inspect(ctx, call.task, peer)
+		err = e.inspect(ctx, call, peer)
 	}
 	return errkind.Naming(err, store.Tasks.Noun(), kinds.Task().Name(call.task))
 }

@@ -57,12 +57,12 @@ func TestInspectionHasNoSecretValue(t *testing.T) {
 	c := &api.ContainerSpec{Env: []string{"A=1", `KEY=x{{secret "key"}}`}}
 	const described = `{"Config":{"Env":["A=1","KEY=xhunter2","PATH=/bin"],"Later":1e400},"Id":"abc"}`
 	const want = `{"Config":{"Env":["A=1","KEY=x{{secret \"key\"}}","PATH=/bin"],"Later":1e400},"Id":"abc"}`
-	if got, err := withoutSecretValues([]byte(described), c); err != nil || string(got) != want {
+	if got, err := withoutSecretValues([]byte(described), c, mask{}); err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)
 	}
 
 	for _, broken := range []string{described[:40], "null", `{"Config":null}`, `{"Config":{"Env":"KEY=hunter2"}}`} {
-		if got, err := withoutSecretValues([]byte(broken), c); err == nil {
+		if got, err := withoutSecretValues([]byte(broken), c, mask{}); err == nil {
 			t.Errorf("%s is passed on as %s", broken, got)
 		}
 	}

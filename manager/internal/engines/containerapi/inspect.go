@@ -16,10 +16,11 @@ import (
 // maxInspection bounds the description of a container that the manager decodes. JSON can make a spec several times as large.
 const maxInspection = 8 << 20
 
-// inspect sends the engine's description of a task's container. Variables with secrets are shown as they are in the task's spec.
-func (e engine) inspect(ctx context.Context, t *api.Task, peer *stream) error {
-	request, c := e.request(ctx, http.MethodGet, e.path("json"), nil), t.Spec.GetContainer()
-	if len(secretenv.Of(c)) == 0 {
+// inspect sends the engine's description of a task's container. Variables with secrets are shown as they are in the task's spec, and
+// the output of health checks has no secrets.
+func (e engine) inspect(ctx context.Context, call *entry, peer *stream) error {
+	request, c := e.request(ctx, http.MethodGet, e.path("json"), nil), call.task.Spec.GetContainer()
+	if len(c.GetSecrets()) == 0 {
 		return e.download(request, peer)
 	}
 
@@ -33,7 +34,7 @@ func (e engine) inspect(ctx context.Context, t *api.Task, peer *stream) error {
 	if err != nil {
 		return broken(err)
 	}
-	redacted, err := withoutSecretValues(described, c)
+	redacted, err := withoutSecretValues(described, c, newMask(c, call.secret))
 	if err != nil { // the error of the decoder may quote a character of a value
 		return errAnswer(errors.New("it is not the description of a container"))
 	}
@@ -45,7 +46,7 @@ func (e engine) inspect(ctx context.Context, t *api.Task, peer *stream) error {
 }
 
 // withoutSecretValues edits the description of a container. It keeps all other fields, including those of later engines.
-func withoutSecretValues(described []byte, c *api.ContainerSpec) ([]byte, error) {
+func withoutSecretValues(described []byte, c *api.ContainerSpec, m mask) ([]byte, error) {
 	var whole, config map[string]json.RawMessage
 	var env []string
 	if err := json.Unmarshal(described, &whole); err != nil {
@@ -75,5 +76,39 @@ func withoutSecretValues(described []byte, c *api.ContainerSpec) ([]byte, error)
 	if whole["Config"], err = json.Marshal(config); err != nil {
 		return nil, err
 	}
+	if whole["State"] != nil {
+		if whole["State"], err = withMaskedChecks(whole["State"], m); err != nil {
+			return nil, err
+		}
+	}
 	return json.Marshal(whole)
+}
+
+// withMaskedChecks edits the output of the health checks in the state of a container.
+func withMaskedChecks(described []byte, m mask) (_ []byte, err error) {
+	var state, health map[string]json.RawMessage
+	var results []map[string]any
+	if err := json.Unmarshal(described, &state); err != nil || state["Health"] == nil {
+		return described, err
+	}
+	if err := json.Unmarshal(state["Health"], &health); err != nil || health["Log"] == nil {
+		return described, err
+	}
+	if err := json.Unmarshal(health["Log"], &results); err != nil {
+		return nil, err
+	}
+
+	for _, result := range results {
+		if output, ok := result["Output"].(string); ok {
+			result["Output"] = m.apply(output)
+		}
+	}
+
+	if health["Log"], err = json.Marshal(results); err != nil {
+		return nil, err
+	}
+	if state["Health"], err = json.Marshal(health); err != nil {
+		return nil, err
+	}
+	return json.Marshal(state)
 }
