@@ -765,6 +765,23 @@ func (m *ClientScope) CopyInto(c *ClientScope) {
 		}
 	}
 	c.Stacks = slices.Clone(m.Stacks)
+	c.Allow = m.Allow.Copy()
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *ClientGrants) Copy() *ClientGrants {
+	if m == nil {
+		return nil
+	}
+	c := new(ClientGrants)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *ClientGrants) CopyInto(c *ClientGrants) {
+	*c = *m
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

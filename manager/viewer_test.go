@@ -107,11 +107,7 @@ func TestViewer(t *testing.T) {
 func TestViewerReadsReleases(t *testing.T) {
 	m := start(t, filepath.Join(t.TempDir(), "m"), manager.Config{})
 	admin := m.control(t)
-	b, err := m.Issue("jane", ca.Viewer)
-	if err != nil {
-		t.Fatal(err)
-	}
-	viewer := m.as(t, b)
+	viewer := m.as(t, m.scoped(t, "jane", &api.ClientScope{Allow: &api.ClientGrants{Env: true}}))
 	const services = "services:\n  web:\n    environment:\n      content: 9007199254740993\n    image: web:1\n"
 	for i, compose := range []string{
 		services + "configs:\n  conf:\n    content: password=" + canary + "\n    name: app_conf\n",

@@ -112,7 +112,7 @@ func openToScopes(all map[string]call.Method) {
 		{"holdfast.v1.Objects", "Txn", both},
 		{"holdfast.v1.Writes", "Send", both},
 		{"docker.swarmkit.v1.Control", "UpdateService UpdateSecret UpdateConfig", call.Deployers},
-		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Deployers},
+		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Deployers | call.LogReaders},
 		{"holdfast.v1.Stacks", "Deploy Stage Rollback Compare", call.Deployers},
 	} {
 		for _, name := range strings.Fields(m.names) {

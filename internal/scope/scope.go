@@ -35,7 +35,7 @@ const (
 // Check fails with errkind.Invalid unless a certificate can have a scope.
 func Check(s *api.ClientScope) error {
 	switch {
-	case len(s.GetKinds())+len(s.GetStacks()) == 0:
+	case len(s.GetKinds()) == 0 && !ReadsAll(s):
 		return errkind.Field("scope", "names neither a kind of resource nor a stack")
 	case s.Size() > maxBytes:
 		return errkind.Field("scope", "has %d bytes, at most %d are allowed", s.Size(), maxBytes).WithHint("create several certificates")
@@ -43,6 +43,10 @@ func Check(s *api.ClientScope) error {
 		return errkind.Field("scope", "has a field that this manager does not know")
 	case len(s.Stacks) == 0 && s.MaxReplicas != 0:
 		return errkind.Field("scope.max_replicas", "is set, but the scope has no stack")
+	case s.Allow != nil && len(grantNames(s.Allow)) == 0:
+		return errkind.Field("scope.allow", "is set, but allows nothing")
+	case s.Allow != nil && len(s.Kinds) > 0 && len(s.Stacks) == 0: // it would let a program read everything
+		return errkind.Field("scope.allow", "is set, but the scope has only kinds of resource")
 	}
 	for _, k := range s.Kinds {
 		if err := checkKind(k); err != nil {
@@ -73,7 +77,9 @@ func checkKind(k api.KindRight) error {
 
 // hasUnknownFields reports whether a later release has made the scope. Such a field may take rights away, so it must not be ignored.
 func hasUnknownFields(s *api.ClientScope) bool {
-	return len(s.XXX_unrecognized) > 0 || slices.ContainsFunc(s.Kinds, func(k api.KindRight) bool { return len(k.XXX_unrecognized) > 0 })
+	inKinds := slices.ContainsFunc(s.Kinds, func(k api.KindRight) bool { return len(k.XXX_unrecognized) > 0 })
+	inGrants := s.Allow != nil && len(s.Allow.XXX_unrecognized) > 0
+	return len(s.XXX_unrecognized) > 0 || inKinds || inGrants
 }
 
 // Encode returns a scope as the text that a certificate holds.
@@ -121,13 +127,19 @@ func Describe(s *api.ClientScope) string {
 	if len(s.GetStacks()) > 0 {
 		parts = append(parts, fmt.Sprintf("deploy %s (up to %d replicas)", strings.Join(s.Stacks, ", "), s.MaxReplicas))
 	}
+	if IsReadOnly(s) {
+		parts = append(parts, "read only")
+	}
+	if s.GetAllow() != nil {
+		parts = append(parts, "allow "+strings.Join(grantNames(s.Allow), ", "))
+	}
 	return strings.Join(parts, "; ")
 }
 
 // Sight returns a text that differs between two scopes if their users see different resources of a kind, or of any kind if that is "". It
 // is empty if nothing is hidden.
 func Sight(s *api.ClientScope, user, kind string) string {
-	if len(s.Stacks) > 0 {
+	if ReadsAll(s) {
 		return ""
 	}
 	seen := []string{"only"}
@@ -174,8 +186,13 @@ func Flags(s *api.ClientScope) string {
 	switch {
 	case len(s.Stacks) > 0:
 		flags = append(flags, fmt.Sprint("--max-replicas ", s.MaxReplicas))
+	case IsReadOnly(s):
+		flags = append(flags, "--read-only")
 	case len(flags) == 0: // a later release has made the scope
 		return "SCOPE"
+	}
+	if s.Allow != nil {
+		flags = append(flags, "--allow "+strings.Join(grantNames(s.Allow), ","))
 	}
 	return strings.Join(flags, " ")
 }

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/model/hidden"
 	"holdfast/internal/rpc/wire"
 	"holdfast/manager/state"
 )
@@ -54,8 +56,8 @@ type Interceptor struct {
 	CheckChanges func(Caller, []state.Change) error
 	// Sees reports whether a caller with a scope may read an object. If it is nil, no error of their writes names another object.
 	Sees func(Caller, state.Object) bool
-	// ForViewer returns a reply without what viewers may not see.
-	ForViewer func(reply any) (any, error)
+	// ForViewer returns a reply without what a viewer may not see. The request is nil for a stream.
+	ForViewer func(viewer Caller, request, reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
 	Streaming func(method string) (ended func(error))            // called when a stream begins; may be nil
 	Audit     func(Event)                                        // called for each write that this manager has handled, each secret that it has revealed, and each refusal; may be nil
@@ -123,7 +125,7 @@ func (i *Interceptor) Unary(ctx context.Context, request any, info *grpc.UnarySe
 		err = noLeader // it names the managers that are missing
 	}
 	if err == nil && caller.IsViewer() {
-		reply, err = i.ForViewer(reply)
+		reply, err = i.ForViewer(caller, request, reply)
 	}
 	if class != Internal {
 		trailer[wire.Revision] = []string{wire.FormatRevision(i.Position())}
@@ -216,7 +218,7 @@ func (i *Interceptor) Part(ctx context.Context, method string, request any, hand
 		reply, e.Err = handle(ctx, request)
 	}
 	if e.Err == nil && e.Caller.IsViewer() {
-		reply, e.Err = i.ForViewer(reply)
+		reply, e.Err = i.ForViewer(e.Caller, request, reply)
 	}
 	return reply, e
 }
@@ -325,7 +327,7 @@ func (s *peerStream) SendMsg(reply any) (err error) {
 		s.at = at
 	}
 	if s.isViewer {
-		if reply, err = s.i.ForViewer(reply); err != nil {
+		if reply, err = s.i.ForViewer(s.caller, nil, reply); err != nil {
 			return err
 		}
 	}
@@ -362,24 +364,40 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 			return nil, err
 		}
 		e.Request = r.ID
-		m, ok := request.(interface{ Marshal() ([]byte, error) })
-		if !ok {
-			return nil, fmt.Errorf("request of type %T cannot be encoded, so a retry of it cannot be recognized", request)
+	}
+
+	m, ok := request.(interface{ Marshal() ([]byte, error) })
+	if !ok {
+		return nil, fmt.Errorf("request of type %T cannot be encoded, so a retry of it cannot be recognized", request)
+	}
+	data, err := m.Marshal()
+	if err != nil {
+		return nil, fmt.Errorf("encode request: %w", err)
+	}
+
+	// An admin may write back what a viewer has read. A scope can change none of these values, and its own refusal says more. Searching
+	// the bytes first spares all other writes the slower check.
+	if r.Check == nil && bytes.Contains(data, []byte(hidden.Mark)) {
+		if err := hidden.Check(request); err != nil {
+			return nil, err
 		}
-		data, err := m.Marshal()
-		if err != nil {
-			return nil, fmt.Errorf("encode request: %w", err)
-		}
-		h := sha256.New()
-		if e.Caller.Role == ca.Scoped { // so that it cannot get the outcome of somebody else's request
-			h.Write([]byte(e.Caller.Proof.Scope + " " + e.Caller.Name + "\x00"))
-		}
-		h.Write([]byte(e.Method))
-		h.Write([]byte{0})
-		h.Write(data)
-		r.Digest = h.Sum(nil)
+	}
+	if r.ID != "" {
+		r.Digest = digestOf(e, data)
 	}
 	return state.WithRequest(ctx, r), nil
+}
+
+// digestOf returns the digest by which the store recognizes the retry of an encoded request.
+func digestOf(e *Event, request []byte) []byte {
+	h := sha256.New()
+	if e.Caller.Role == ca.Scoped { // so that it cannot get the outcome of somebody else's request
+		h.Write([]byte(e.Caller.Proof.Scope + " " + e.Caller.Name + "\x00"))
+	}
+	h.Write([]byte(e.Method))
+	h.Write([]byte{0})
+	h.Write(request)
+	return h.Sum(nil)
 }
 
 // MessageOf returns the reason that the caller gives.

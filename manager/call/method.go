@@ -6,6 +6,7 @@ import (
 	"holdfast/ca"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/wire"
+	"holdfast/internal/scope"
 )
 
 // Method describes one method of a service.
@@ -62,6 +63,7 @@ const (
 	ManagerEngines // they get SwarmKit's services, and none of Holdfast's own
 	Programs       // with a scope of kinds of resource; the services check the content of each request
 	Deployers      // with a scope of stacks; they read as viewers do
+	LogReaders     // with a scope that allows all logs
 
 	Operators = Admins | Managers // a manager can sign an admin's certificate, so nothing is gained by denying it
 	Readers   = Operators | Viewers
@@ -76,6 +78,12 @@ func (c Caller) sets() Callers {
 	}
 	if len(s.GetStacks()) > 0 {
 		sets |= Deployers
+	}
+	if scope.IsReadOnly(s) {
+		sets |= Viewers
+	}
+	if s.GetAllow().GetLogs() {
+		sets |= LogReaders
 	}
 	return sets
 }

@@ -20,6 +20,8 @@ func refusal(c Caller, method string, allowed Callers) error {
 		needed := "an admin's certificate"
 		if allowed&Viewers != 0 {
 			needed = "a certificate that may read all objects"
+		} else if allowed&LogReaders != 0 {
+			needed = "a certificate with --allow logs"
 		}
 		return errkind.New(errkind.NotAllowed, "the certificate of %s lacks the right to %s, which needs %s", c.Name, action, needed).
 			WithHint("its scope is: %s", scope.Describe(c.Scope()))

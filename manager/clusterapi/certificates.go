@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/rpc/wire"
 	"holdfast/internal/scope"
 	"holdfast/manager/call"
@@ -45,7 +46,10 @@ func (s *Scopes) IssueScopedCertificate(
 	if err != nil {
 		return nil, err
 	}
-	sign := func(_ *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
+	sign := func(tx *store.Tx, c *api.Cluster, valid ca.Period) ([]byte, error) {
+		if err := clusterformat.Check(store.FormatOf(tx), r.Scope); err != nil { // the cluster's record has a copy of the scope
+			return nil, err
+		}
 		return certificates.Signer(c).IssueScoped(r.CSR, r.Name, c.ID, encoded, valid)
 	}
 	return s.cfg.issue(ctx, &holdfast.IssueCertificateRequest{Name: r.Name, TTL: r.TTL}, sign)

@@ -11,6 +11,8 @@ import (
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/task"
+	"holdfast/manager/call"
+	"holdfast/manager/internal/auth/rights"
 	"holdfast/manager/internal/nodes/downnodes"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/state/store"
@@ -32,6 +34,7 @@ func (s *Server) ListServiceStatuses(
 	}
 	if req.Notes {
 		counts.notes, counts.crashes = maxNoted, maxNoted
+		counts.shown = rights.TasksAsSeenBy(call.CallerFrom(ctx))
 	}
 
 	resp := &api.ListServiceStatusesResponse{Statuses: s.counted.get(tx, req)}
@@ -68,6 +71,8 @@ type counter struct {
 	lost    map[string]uint64    // tasks on nodes that are down, which nobody knows to run, by service
 	notes   int                  // how many more tasks may be looked at for notes
 	crashes int                  // the same for services that lack no task, so that they do not use up the notes of the others
+
+	shown func(*api.Task) *api.Task // returns a task as a note may quote it to the caller
 
 	wanted, limit uint64 // the tasks of the whole cluster, read for the first note
 }
@@ -147,6 +152,9 @@ func (c *counter) crashNote(id string, running uint64) (string, error) {
 	}
 	tasks, err := store.Tasks.FindAll(c.tx, store.ByServiceID(id))
 	c.crashes = max(0, c.crashes-len(tasks))
+	for i, t := range tasks {
+		tasks[i] = c.shown(t)
+	}
 	return servicestate.Crashes(tasks, time.Now()), err
 }
 
@@ -192,13 +200,13 @@ func (c *counter) note(s *api.Service) (string, error) {
 		}
 		for t := range tasks {
 			if n > manyTasks && task.Live(t) && !task.Running(t) {
-				return progress.InState(n, t.Status.State) + ". For example, " + progress.Reason(s, t, nil, c.down), nil
+				return progress.InState(n, t.Status.State) + ". For example, " + progress.Reason(s, c.shown(t), nil, c.down), nil
 			}
 			c.notes--
 			if c.notes < 0 {
 				return "", nil
 			}
-			missing = append(missing, t)
+			missing = append(missing, c.shown(t))
 		}
 	}
 	task.Sort(missing)

@@ -309,10 +309,11 @@ func (s *Server) changedFields(ctx context.Context, k *store.AnyTable, before, a
 // shownTo returns an object without what the caller may not see.
 func shownTo(ctx context.Context, o state.Object) (state.Object, error) {
 	o = query.Redact(o)
-	if !call.CallerFrom(ctx).IsViewer() {
+	caller := call.CallerFrom(ctx)
+	if !caller.IsViewer() {
 		return o, nil
 	}
-	redacted, err := rights.RedactForViewer(o)
+	redacted, err := rights.RedactForViewer(caller, nil, o)
 	o, _ = redacted.(state.Object)
 	return o, err
 }

@@ -62,7 +62,8 @@ If the name looks like a command, such as ls, revoke or list, put -- before it.`
 	cmd.Flags().StringVar(&dockerDir, "docker-dir", "",
 		"write ca.pem, cert.pem and key.pem for the docker CLI to the directory `DIR`, instead of a single file")
 	duration.Var(cmd.Flags(), &ttl, "ttl", defaultTTL, "how long the certificate is valid")
-	cmd.Flags().BoolVar(&readOnly, "read-only", false, "grant read-only access, which excludes config data, service logs and join tokens")
+	cmd.Flags().BoolVar(&readOnly, "read-only", false,
+		"grant read-only access, which excludes the values of variables, config data, logs and join tokens")
 	limits.addFlags(cmd.Flags())
 	cmd.RunE = env.Run(func(ctx context.Context, c *client.Client, args []string) error {
 		if file != "" && dockerDir != "" {

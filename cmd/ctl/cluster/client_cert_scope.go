@@ -15,7 +15,11 @@ can write any kind can also keep sessions, which it shares only with certificate
 
 With --stack, the certificate can read what --read-only allows, and the logs of that stack. In the stack's services, it
 can change the tag or digest of the image and the number of replicas, restart, promote and roll back. An admin must make
-the first deployment, and every other change. A new image gets the secrets and mounts of its service.`
+the first deployment, and every other change. A new image gets the secrets and mounts of its service.
+
+Neither --read-only nor --stack shows the values of variables, commands and their arguments, the options of mounts and
+log drivers, or Compose files, except in the certificate's own stacks. --allow env shows them everywhere, and
+--allow logs the logs of all services.`
 
 const (
 	maxReplicasFlag    = "max-replicas"
@@ -25,6 +29,7 @@ const (
 // scopeFlags are the flags that give a certificate a scope.
 type scopeFlags struct {
 	read, written, stacks []string
+	allowed               []string
 	maxReplicas           uint64
 	flags                 *pflag.FlagSet
 }
@@ -35,25 +40,35 @@ func (f *scopeFlags) addFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&f.read, "read-kind", nil, "allow reading the resources of `KIND[/PREFIX]` (can be repeated)")
 	fs.StringArrayVar(&f.written, "write-kind", nil, "allow reading and writing the resources of `KIND[/PREFIX]` (can be repeated)")
 	fs.StringArrayVar(&f.stacks, "stack", nil, "allow deploying new images to the stack `NAME` (can be repeated)")
+	fs.StringArrayVar(&f.allowed, "allow", nil, "with --read-only or --stack, also allow reading `WHAT` in all services: env, logs or env,logs")
 	fs.Uint64Var(&f.maxReplicas, maxReplicasFlag, defaultMaxReplicas, "with --stack, allow scaling each service up to `N` replicas")
 }
 
 // scope returns the scope that the flags ask for, or nil if they ask for none.
 func (f *scopeFlags) scope(readOnly bool) (*api.ClientScope, error) {
-	s := &api.ClientScope{Stacks: f.stacks}
+	grants, err := scope.ParseGrants(f.allowed)
+	if err != nil {
+		return nil, cli.Usagef("--allow: %v", err)
+	}
+
+	s := &api.ClientScope{Stacks: f.stacks, Allow: grants}
 	for _, text := range f.read {
 		s.Kinds = append(s.Kinds, scope.ParseKind(text, false))
 	}
 	for _, text := range f.written {
 		s.Kinds = append(s.Kinds, scope.ParseKind(text, true))
 	}
+
 	hasStacks := len(s.Stacks) > 0
+	isLimited := hasStacks || len(s.Kinds) > 0
 	switch {
 	case !hasStacks && f.flags.Changed(maxReplicasFlag):
 		return nil, cli.Usagef("--%s requires --stack", maxReplicasFlag)
-	case !hasStacks && len(s.Kinds) == 0:
+	case grants != nil && !hasStacks && !readOnly:
+		return nil, cli.Usagef("--allow requires --read-only or --stack")
+	case !isLimited && grants == nil:
 		return nil, nil //nolint:nilnil // no scope is the usual case
-	case readOnly:
+	case isLimited && readOnly:
 		return nil, cli.Usagef("--read-only cannot be used together with --read-kind, --write-kind or --stack")
 	case hasStacks:
 		s.MaxReplicas = f.maxReplicas
@@ -69,6 +84,8 @@ type scopeJSON struct {
 	Kinds       []kindJSON `json:"kinds,omitempty"`
 	Stacks      []string   `json:"stacks,omitempty"`
 	MaxReplicas *uint64    `json:"maxReplicas,omitempty"`
+	AllowEnv    bool       `json:"allowEnv,omitempty"`
+	AllowLogs   bool       `json:"allowLogs,omitempty"`
 
 	text string
 }
@@ -80,7 +97,7 @@ type kindJSON struct {
 }
 
 func newScopeJSON(s *api.ClientScope) *scopeJSON {
-	out := &scopeJSON{Stacks: s.Stacks, text: scope.Describe(s)}
+	out := &scopeJSON{Stacks: s.Stacks, AllowEnv: s.Allow.GetEnv(), AllowLogs: s.Allow.GetLogs(), text: scope.Describe(s)}
 	for _, k := range s.Kinds {
 		out.Kinds = append(out.Kinds, kindJSON{Kind: k.Kind, NamePrefix: k.NamePrefix, Write: k.Write})
 	}

@@ -10,6 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/errkind"
+	"holdfast/internal/model/hidden"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -49,6 +51,10 @@ func runGet(ctx context.Context, env *command.Env, c *client.Client, args []stri
 	}
 	if hasFailed(r.Release) {
 		env.Notef("release %s has failed: %s", releaseNumber(r.Release), r.Release.Failure)
+	}
+	if r.Compose == hidden.Mark {
+		return errkind.New(errkind.NotAllowed, "this certificate may not read the Compose files of the stack %s", args[0]).
+			WithHint("use a certificate with --allow env; -o json shows the specs without their values")
 	}
 	if r.Compose == "" {
 		env.Notef("release %s has no Compose file; showing its specs in the API format instead", releaseNumber(r.Release))

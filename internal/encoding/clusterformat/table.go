@@ -20,6 +20,7 @@ const LocalVolumes = 8
 // all fields of the message in it.
 func Settings() Fields {
 	return Fields{
+		NewField[api.ClientScope]("Allow", "certificates that may read variables or logs"),
 		NewField[api.Drain]("StopBoundTasks", "drains that stop only the tasks with local data"),
 		NewField[api.Extension]("IndexedLabels", "indexes of labels"),
 		NewField[holdfast.Object_LocalVolume]("LocalVolume", "records of local volumes"),

@@ -5,13 +5,14 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/scope"
 	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
 // SeesAll reports whether the caller may read all objects. Who may deploy a stack reads what a viewer reads.
-func (r *Rights) SeesAll() bool { return r == nil || len(r.scope.Stacks) > 0 }
+func (r *Rights) SeesAll() bool { return r == nil || scope.ReadsAll(r.scope) }
 
 // Sees reports whether the caller may read an object. It implements query.Viewpoint.
 func (r *Rights) Sees(o state.Object) bool {
@@ -127,9 +128,10 @@ func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (q
 	return f.And(r.Sees), nil
 }
 
-// CheckLogs refuses logs other than those of the caller's stacks. The services and tasks of the selector must exist.
+// CheckLogs refuses logs other than those of the caller's stacks, unless it is allowed all. The services and tasks of the selector must
+// exist.
 func (r *Rights) CheckLogs(tx store.ReadTx, s *api.LogSelector) error {
-	if r == nil {
+	if r == nil || r.scope.Allow.GetLogs() {
 		return nil
 	}
 	if len(s.NodeIDs) > 0 {

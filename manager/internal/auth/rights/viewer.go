@@ -4,12 +4,16 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/yaml"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/model/hidden"
+	"holdfast/internal/model/kinds"
+	"holdfast/manager/call"
 )
 
 // This file removes from replies what people who may only read must not see.
@@ -20,9 +24,10 @@ type message interface {
 	Unmarshal(data []byte) error
 }
 
-// RedactForViewer returns a copy of a reply without what viewers may not see: the data of configs, and join tokens. It goes
-// through the whole reply, so that no service has to think of it. Only who renders an object as text must redact it first.
-func RedactForViewer(reply any) (any, error) {
+// RedactForViewer returns a copy of a reply without what a viewer may not see: the data of configs, join tokens, and the values that
+// package hidden lists. It goes through the whole reply, so that no service has to think of it. Only who renders an object as text must
+// redact it first. The request may be nil.
+func RedactForViewer(viewer call.Caller, request, reply any) (any, error) {
 	m, ok := reply.(message)
 	if !ok { // of gRPC's own services, or from the leader, which has removed it
 		return reply, nil
@@ -35,8 +40,35 @@ func RedactForViewer(reply any) (any, error) {
 	if err := out.Interface().(message).Unmarshal(data); err != nil { //nolint:errcheck // it has the type of m
 		return nil, err
 	}
+
 	hide(out)
+	if s := viewer.Scope(); !s.GetAllow().GetEnv() {
+		hidden.Replace(out.Interface(), stackIn(request), func(stack string) bool { return slices.Contains(s.GetStacks(), stack) })
+	}
 	return out.Interface(), nil
+}
+
+// stackIn returns the stack that a request is about, if the reply does not name it.
+func stackIn(request any) string {
+	switch r := request.(type) {
+	case *holdfast.GetReleaseRequest:
+		return r.Name
+	case *holdfast.StackHistoryRequest:
+		return r.Name
+	}
+	return ""
+}
+
+// TasksAsSeenBy returns a function that prepares a task for a text that quotes its error. RedactForViewer cannot look into such a text.
+func TasksAsSeenBy(c call.Caller) func(*api.Task) *api.Task {
+	s := c.Scope()
+	seesAll := !c.IsViewer() || s.GetAllow().GetEnv()
+	return func(t *api.Task) *api.Task {
+		if seesAll || slices.Contains(s.GetStacks(), t.ServiceAnnotations.Labels[kinds.StackLabel]) {
+			return t
+		}
+		return hidden.WithoutCause(t)
+	}
 }
 
 // hide clears everything below v that viewers may not see.

@@ -14,11 +14,14 @@ type composeView struct {
 	Lines   []string // none if the release was not deployed from a Compose file
 }
 
-// compose shows the Compose file of a release. Viewers do not get it, as they get none of a release's contents in other views.
+// mayReadFiles is false for most viewers, since a Compose file has the values of variables.
+func (q *request) mayReadFiles() bool { return !q.Viewer || q.grants.GetEnv() }
+
+// compose shows the Compose file of a release.
 func compose(ctx context.Context, q *request) (v composeView, err error) {
 	q.Section = "stacks"
-	if q.Viewer {
-		return v, errkind.New(errkind.NotAllowed, "the web UI shows Compose files only with an admin's certificate")
+	if !q.mayReadFiles() {
+		return v, errkind.New(errkind.NotAllowed, "the web UI shows Compose files only with an admin's certificate, or one with --allow env")
 	}
 	if v.Stack, err = q.required("name"); err != nil {
 		return v, err

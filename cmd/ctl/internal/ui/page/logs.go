@@ -52,7 +52,7 @@ type logLine struct {
 }
 
 // mayReadLogs is false for viewers, since containers print passwords, and for a followed swarm, whose engines talk to Docker's managers.
-func (q *request) mayReadLogs() bool { return !q.Viewer && !q.Follows }
+func (q *request) mayReadLogs() bool { return (!q.Viewer || q.grants.GetLogs()) && !q.Follows }
 
 func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	v = logsView{Task: q.form.Get("task"), Text: q.form.Get("text"), Depths: logDepths()}

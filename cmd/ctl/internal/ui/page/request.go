@@ -19,6 +19,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/scope"
 )
 
 const (
@@ -42,6 +43,7 @@ type request struct {
 	client   *client.Client
 	form     url.Values
 	cluster  *api.Cluster
+	grants   *api.ClientGrants // of a viewer; may be nil
 	noLeader bool
 	status   int
 	location string // where to go instead
@@ -64,6 +66,9 @@ func show[T any](s *Server, name string, read func(context.Context, *request) (T
 		defer cancel()
 		q := &request{server: s, client: s.cfg.Client, At: s.cfg.Clock(), status: http.StatusOK}
 		q.Viewer = s.cfg.User != nil && s.cfg.User.Owner.Role != ca.Admin && s.cfg.User.Owner.Role.IsUser()
+		if q.Viewer {
+			q.grants = scope.Decode(s.cfg.User.Scope()).Allow
+		}
 		q.Target.Context = s.cfg.Context
 		q.Count, _ = s.changes.now()
 		var data T

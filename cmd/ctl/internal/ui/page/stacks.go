@@ -179,7 +179,7 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 // offer adds what the user can do with the stack as a whole.
 func (v *stackView) offer(q *request, releases []*holdfast.Release) {
 	v.Logs = q.mayReadLogs() && len(v.Services) > 0
-	v.Files = !q.Viewer && len(releases) > 0
+	v.Files = q.mayReadFiles() && len(releases) > 0
 
 	var held []string
 	for _, row := range v.Services {
