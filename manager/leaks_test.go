@@ -98,6 +98,18 @@ func plantPassword(t *testing.T) plantedCluster {
 		return err == nil
 	})
 
+	// The managers explain why this task does not run by quoting its health check.
+	lone := stackWith("lone", "").Services[0]
+	lone.Task = api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{
+		Image: "app:1", Healthcheck: &api.HealthConfig{Test: []string{"ping -a " + planted}},
+	}}}
+	lone.GetReplicated().Replicas = 1
+	must(txn(t, admin, creating(&api.Service{Spec: lone})))
+	must(txn(t, admin, creating(&api.Task{
+		ServiceID: c.service("lone_web").ID, Slot: 1, Spec: lone.Task, DesiredState: api.TaskState_RUNNING,
+		Status: api.TaskStatus{State: api.TaskState_STARTING},
+	})))
+
 	root := c.Root()
 	c.before = root.Revision()
 	for _, table := range store.Tables() {

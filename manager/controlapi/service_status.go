@@ -34,7 +34,7 @@ func (s *Server) ListServiceStatuses(
 	}
 	if req.Notes {
 		counts.notes, counts.crashes = maxNoted, maxNoted
-		counts.shown = rights.TasksAsSeenBy(call.CallerFrom(ctx))
+		counts.caller = call.CallerFrom(ctx)
 	}
 
 	resp := &api.ListServiceStatusesResponse{Statuses: s.counted.get(tx, req)}
@@ -72,7 +72,7 @@ type counter struct {
 	notes   int                  // how many more tasks may be looked at for notes
 	crashes int                  // the same for services that lack no task, so that they do not use up the notes of the others
 
-	shown func(*api.Task) *api.Task // returns a task as a note may quote it to the caller
+	caller call.Caller // of the notes, which quote specs and errors
 
 	wanted, limit uint64 // the tasks of the whole cluster, read for the first note
 }
@@ -153,7 +153,7 @@ func (c *counter) crashNote(id string, running uint64) (string, error) {
 	tasks, err := store.Tasks.FindAll(c.tx, store.ByServiceID(id))
 	c.crashes = max(0, c.crashes-len(tasks))
 	for i, t := range tasks {
-		tasks[i] = c.shown(t)
+		tasks[i] = rights.WithoutValues(c.caller, t)
 	}
 	return servicestate.Crashes(tasks, time.Now()), err
 }
@@ -185,6 +185,8 @@ func (c *counter) note(s *api.Service) (string, error) {
 	if note := c.overLimit(s); note != "" {
 		return note, nil
 	}
+
+	s = rights.WithoutValues(c.caller, s)
 	var missing []*api.Task
 	for _, state := range slices.Sorted(maps.Keys(api.TaskState_name)) {
 		if api.TaskState(state) == api.TaskState_RUNNING && c.lost[s.ID] == 0 {
@@ -200,13 +202,13 @@ func (c *counter) note(s *api.Service) (string, error) {
 		}
 		for t := range tasks {
 			if n > manyTasks && task.Live(t) && !task.Running(t) {
-				return progress.InState(n, t.Status.State) + ". For example, " + progress.Reason(s, c.shown(t), nil, c.down), nil
+				return progress.InState(n, t.Status.State) + ". For example, " + progress.Reason(s, rights.WithoutValues(c.caller, t), nil, c.down), nil
 			}
 			c.notes--
 			if c.notes < 0 {
 				return "", nil
 			}
-			missing = append(missing, c.shown(t))
+			missing = append(missing, rights.WithoutValues(c.caller, t))
 		}
 	}
 	task.Sort(missing)

@@ -12,18 +12,6 @@ import (
 // reveal a value that happens to be a word of the error. The spec may also be gone when a copy of the error is read. So a cause is shown
 // only if it is known to quote no value.
 
-// WithoutCause returns a task whose error is cut as Replace would cut it, for those who put that error into a text. The result shares all
-// other fields with t.
-func WithoutCause(t *api.Task) *api.Task {
-	if !mayQuoteValues(t) {
-		return t
-	}
-
-	shown := *t
-	shown.Status.Err = cutEngineError(t.Status.Err)
-	return &shown
-}
-
 // mayQuoteValues reports whether a task has an error from its engine, and a value that this error could quote.
 func mayQuoteValues(t *api.Task) (hasValues bool) {
 	if t.Status.Err == "" || t.Status.State <= api.TaskState_ASSIGNED { // until then, only the managers write it

@@ -12,7 +12,6 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/hidden"
-	"holdfast/internal/model/kinds"
 	"holdfast/manager/call"
 )
 
@@ -42,10 +41,24 @@ func RedactForViewer(viewer call.Caller, request, reply any) (any, error) {
 	}
 
 	hide(out)
-	if s := viewer.Scope(); !s.GetAllow().GetEnv() {
-		hidden.Replace(out.Interface(), stackIn(request), func(stack string) bool { return slices.Contains(s.GetStacks(), stack) })
-	}
+	hideValues(viewer, stackIn(request), out.Interface())
 	return out.Interface(), nil
+}
+
+// WithoutValues returns an object without the values that a caller may not see. Use it for an object that a text in the reply may quote,
+// because RedactForViewer cannot look into such a text.
+func WithoutValues[T interface{ Copy() T }](c call.Caller, o T) T {
+	if c.IsViewer() {
+		o = o.Copy()
+		hideValues(c, "", o)
+	}
+	return o
+}
+
+func hideValues(viewer call.Caller, stack string, m any) {
+	if s := viewer.Scope(); !s.GetAllow().GetEnv() {
+		hidden.Replace(m, stack, func(owner string) bool { return slices.Contains(s.GetStacks(), owner) })
+	}
 }
 
 // stackIn returns the stack that a request is about, if the reply does not name it.
@@ -57,18 +70,6 @@ func stackIn(request any) string {
 		return r.Name
 	}
 	return ""
-}
-
-// TasksAsSeenBy returns a function that prepares a task for a text that quotes its error. RedactForViewer cannot look into such a text.
-func TasksAsSeenBy(c call.Caller) func(*api.Task) *api.Task {
-	s := c.Scope()
-	seesAll := !c.IsViewer() || s.GetAllow().GetEnv()
-	return func(t *api.Task) *api.Task {
-		if seesAll || slices.Contains(s.GetStacks(), t.ServiceAnnotations.Labels[kinds.StackLabel]) {
-			return t
-		}
-		return hidden.WithoutCause(t)
-	}
 }
 
 // hide clears everything below v that viewers may not see.
