@@ -139,7 +139,8 @@ func (c plantedCluster) requests() map[string][]any {
 		list := &holdfast.ListRequest{Kind: table.Kind()}
 		add("holdfast.v1.Objects/List", list, &holdfast.ListRequest{Kind: table.Kind(), Specs: true})
 		add("holdfast.v1.Objects/Scan", list)
-		add("holdfast.v1.Objects/Read", &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{{Op: &holdfast.ReadOperation_List{List: list}}}})
+		read := &holdfast.ReadOperation{Op: &holdfast.ReadOperation_List{List: list}}
+		add("holdfast.v1.Objects/Read", &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{read}})
 	}
 	add("holdfast.v1.Objects/History", &holdfast.HistoryRequest{Fields: true, Timeline: &holdfast.Timeline{}})
 	for from := range c.before {
@@ -168,7 +169,8 @@ func (c plantedCluster) requests() map[string][]any {
 		request := stack(name, "data")
 		request.Services[0].Annotations.Name, request.DryRun = "bank_web", true
 		add("holdfast.v1.Stacks/Deploy", request)
-		add("holdfast.v1.Stacks/Compare", &holdfast.CompareStackRequest{Name: name, Request: request}, &holdfast.CompareStackRequest{Name: name, From: 1})
+		add("holdfast.v1.Stacks/Compare", &holdfast.CompareStackRequest{Name: name, Request: request})
+		add("holdfast.v1.Stacks/Compare", &holdfast.CompareStackRequest{Name: name, From: 1})
 		add("holdfast.v1.Stacks/Rollback", &holdfast.RollbackRequest{Name: name, Number: 1, DryRun: true})
 		add("holdfast.v1.Stacks/History", &holdfast.StackHistoryRequest{Name: name})
 		add("holdfast.v1.Stacks/GetRelease", &holdfast.GetReleaseRequest{Name: name}, &holdfast.GetReleaseRequest{Name: name, Number: 1})
@@ -187,7 +189,8 @@ func answer(ctx context.Context, conn *grpc.ClientConn, method string, request a
 
 	// RecvMsg reports the errors of sending. The end of its requests would end a watch.
 	isWatch := strings.HasSuffix(method, "/Watch")
-	if _ = stream.SendMsg(request); method != "holdfast.v1.Watch/Watch" {
+	_ = stream.SendMsg(request)
+	if method != "holdfast.v1.Watch/Watch" {
 		_ = stream.CloseSend()
 	}
 	silence := time.AfterFunc(time.Minute, cancel)
@@ -197,9 +200,8 @@ func answer(ctx context.Context, conn *grpc.ClientConn, method string, request a
 		if err := stream.RecvMsg(&reply); err != nil {
 			return shown + fmt.Sprintf("%+v", errkind.FromStatus(err))
 		}
-		if shown += string(reply); isWatch && len(shown) > 0 {
-			silence.Reset(time.Second)
-		} else if isWatch {
+		shown += string(reply)
+		if isWatch {
 			silence.Reset(2 * time.Second)
 		}
 	}
@@ -256,8 +258,8 @@ func TestPlantedPassword(t *testing.T) {
 		"docker.swarmkit.v1.Control/GetService", "docker.swarmkit.v1.Control/ListServices", "docker.swarmkit.v1.Control/GetTask",
 		"docker.swarmkit.v1.Control/ListTasks", "docker.swarmkit.v1.Control/GetCluster", "docker.swarmkit.v1.Watch/Watch",
 		"holdfast.v1.Watch/Watch", "holdfast.v1.Objects/Get", "holdfast.v1.Objects/List", "holdfast.v1.Objects/Scan", "holdfast.v1.Objects/Read",
-		"holdfast.v1.Objects/History", "holdfast.v1.Objects/Diff", "holdfast.v1.Stacks/GetRelease", "docker.swarmkit.v1.Control/ListServiceStatuses",
-		"/swarm", "/services?status=true", "/services/bank_web?insertDefaults=true", "/tasks",
+		"holdfast.v1.Objects/History", "holdfast.v1.Objects/Diff", "holdfast.v1.Stacks/GetRelease",
+		"docker.swarmkit.v1.Control/ListServiceStatuses", "/swarm", "/services?status=true", "/services/bank_web?insertDefaults=true", "/tasks",
 	}
 	logs, env := &api.ClientGrants{Logs: true}, &api.ClientGrants{Env: true}
 
@@ -326,7 +328,8 @@ func TestHiddenValuesAreNotWrittenBack(t *testing.T) {
 	onlyPrevious.PreviousSpec = s.PreviousSpec
 
 	update := &api.UpdateServiceRequest{ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &s.Spec}
-	batch := &holdfast.SendRequest{Writes: []holdfast.Write{{Method: api.Control_UpdateService_FullMethodName, Request: must(update.Marshal())}}}
+	write := holdfast.Write{Method: api.Control_UpdateService_FullMethodName, Request: must(update.Marshal())}
+	batch := &holdfast.SendRequest{Writes: []holdfast.Write{write}}
 	inTxn := func(o kinds.Object, specOnly bool) any {
 		return &holdfast.TxnRequest{Operations: []*holdfast.Operation{updating(o, specOnly)}}
 	}

@@ -40,7 +40,8 @@ func (f *scopeFlags) addFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&f.read, "read-kind", nil, "allow reading the resources of `KIND[/PREFIX]` (can be repeated)")
 	fs.StringArrayVar(&f.written, "write-kind", nil, "allow reading and writing the resources of `KIND[/PREFIX]` (can be repeated)")
 	fs.StringArrayVar(&f.stacks, "stack", nil, "allow deploying new images to the stack `NAME` (can be repeated)")
-	fs.StringArrayVar(&f.allowed, "allow", nil, "with --read-only or --stack, also allow reading `WHAT` in all services: env, logs or env,logs")
+	fs.StringArrayVar(&f.allowed, "allow", nil,
+		"with --read-only or --stack, also allow reading `WHAT` in all services: env, logs or env,logs")
 	fs.Uint64Var(&f.maxReplicas, maxReplicasFlag, defaultMaxReplicas, "with --stack, allow scaling each service up to `N` replicas")
 }
 

@@ -159,7 +159,8 @@ func TestOwners(t *testing.T) {
 		"another Compose file":       {&holdfast.GetReleaseResponse{Compose: password}, "bank", false},
 		"the stack's failure":        {&holdfast.Stack{Name: "shop", Release: &holdfast.Release{Failure: failure}}, "", true},
 		"another stack's failure":    {&holdfast.Stack{Name: "bank", Release: &holdfast.Release{Failure: failure}}, "", false},
-		"the digest of a spec":       {&api.Service{FailedCanary: []byte(password), JobRuns: []*api.JobRun{{SpecDigest: []byte(password)}}}, "", false},
+		"the digest of a spec":       {&api.Service{FailedCanary: []byte(password)}, "", false},
+		"the digest of a job's spec": {&api.JobRun{SpecDigest: []byte(password)}, "", false},
 		"specs in a map":             {&api.StackState{Services: map[string]*api.ServiceSpec{"db": specIn("bank")}}, "", false},
 		"the options of a network":   {&api.Network{DriverState: &api.Driver{Options: map[string]string{"a": password}}}, "", true},
 		"the specs before a move into the stack": {&api.Service{
@@ -206,11 +207,12 @@ func TestErrorsOfTasks(t *testing.T) {
 }
 
 func TestReports(t *testing.T) {
+	const harmless = "paused: task web.1 on n1: task: non-zero exit (1); see: ctl service ps"
 	for text, want := range map[string]string{
 		"update completed": "update completed",
-		"paused: task web.1 on n1: task: non-zero exit (1); see: ctl service ps": "paused: task web.1 on n1: task: non-zero exit (1); see: ctl service ps",
-		"web: task: non-zero exit (1); db: exec: hunter2":                        "web: task: non-zero exit (1); db: " + Mark,
-		"db: exec: hun;ter2; web: task: non-zero exit (1)":                       "db: " + Mark,
+		harmless:           harmless,
+		"web: task: non-zero exit (1); db: exec: hunter2":  "web: task: non-zero exit (1); db: " + Mark,
+		"db: exec: hun;ter2; web: task: non-zero exit (1)": "db: " + Mark,
 	} {
 		if got := cutReport(text); got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)

@@ -42,7 +42,8 @@ func newMask(c *api.ContainerSpec, secret func(id string) *api.Secret) (m mask) 
 
 		// JSON has replaced each byte that is not UTF-8, and a program may print only one line of a file.
 		for line := range strings.Lines(string([]rune(value))) {
-			if line = strings.TrimSpace(line); len(line) >= minPartBytes {
+			line = strings.TrimSpace(line)
+			if len(line) >= minPartBytes {
 				m.texts = append(m.texts, line)
 			}
 		}

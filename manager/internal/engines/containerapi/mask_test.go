@@ -47,7 +47,8 @@ func TestMask(t *testing.T) {
 }
 
 func TestInspectionMasksHealthChecks(t *testing.T) {
-	const described = `{"Config":{"Env":null},"State":{"Health":{"FailingStreak":1,"Log":[{"ExitCode":1,"Output":"bad hunter2"},null]},"Pid":7}}`
+	const described = `{"Config":{"Env":null},` +
+		`"State":{"Health":{"FailingStreak":1,"Log":[{"ExitCode":1,"Output":"bad hunter2"},null]},"Pid":7}}`
 	got, err := withoutSecretValues([]byte(described), &api.ContainerSpec{}, maskFor(secretWith("hunter2")))
 	if want := strings.ReplaceAll(described, "hunter2", hidden.Mark); err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)
