@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,7 +19,7 @@ import (
 
 // readEnvFiles adds the variables of env files to the environment. As in Compose, variables of
 // the environment take precedence, and later files over earlier ones.
-func (o Options) readEnvFiles(environment types.Mapping, dir string, rep *report) error {
+func (o Options) readEnvFiles(environment types.Mapping, dir string) error {
 	found := map[string]string{}
 	for _, name := range o.EnvFiles {
 		text, err := textfile.Read(under(dir, name))
@@ -28,7 +29,9 @@ func (o Options) readEnvFiles(environment types.Mapping, dir string, rep *report
 		if found, err = parseEnvFile(text, environment, found); err != nil {
 			return fmt.Errorf("env file: %s: %w", name, err)
 		}
-		warnOfEncoding(name, text, rep)
+		if err := checkEncoding(name, text); err != nil {
+			return err
+		}
 	}
 	for key, value := range found {
 		if _, ok := environment[key]; !ok {
@@ -38,28 +41,31 @@ func (o Options) readEnvFiles(environment types.Mapping, dir string, rep *report
 	return nil
 }
 
-// warnOfEncoding reports the lines of an env file that compose-go accepts but misreads.
-func warnOfEncoding(name, text string, rep *report) {
+// checkEncoding refuses an env file that compose-go accepts but misreads.
+func checkEncoding(name, text string) error {
 	if !strings.Contains(text, "\n") && strings.Contains(strings.TrimSpace(text), "\r") {
-		rep.misread(name, 1, "the lines end with CR, and are read as one line; save the file with LF")
+		return fmt.Errorf("env file: %s: line 1: the lines end with CR, and are read as one line; save the file with LF", name)
 	}
 	for i, line := range strings.Split(text, "\n") {
 		if setting, _, _ := strings.Cut(" "+line, " #"); !utf8.ValidString(setting) {
-			rep.misread(name, i+1, "the text is not valid UTF-8; save the file as UTF-8")
+			return fmt.Errorf("env file: %s: line %d: the text is not valid UTF-8; save the file as UTF-8", name, i+1)
 		}
 	}
+	return nil
 }
 
-// warnOfIncludedEnvFiles checks the env files of include, which compose-go reads without converting them.
-func (s *sources) warnOfIncludedEnvFiles(rep *report) {
+// checkIncludedEnvFiles checks the env files of include, which compose-go has read without converting them.
+func (s *sources) checkIncludedEnvFiles() error {
 	for _, name := range s.envFiles {
 		if !isRegular(name) {
 			continue
 		}
-		if raw, err := textfile.Raw(name); err == nil { // compose-go has read the file, so a failure here costs only a warning.
-			warnOfEncoding(name, string(raw), rep)
+		raw, err := textfile.Raw(name)
+		if err := cmp.Or(err, checkEncoding(name, string(raw))); err != nil {
+			return err
 		}
 	}
+	return nil
 }
 
 // parseEnvFile returns the variables of earlier files together with those in text. Its errors name the line, but do not show it,

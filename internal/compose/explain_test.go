@@ -97,8 +97,8 @@ func TestMisreadEnvFiles(t *testing.T) {
 		writeFile(t, dir, "part.yml", web())
 		writeFile(t, dir, ".env", c.content)
 		o := Options{Files: []string{"-"}, Stdin: strings.NewReader(c.file), Dir: dir, EnvFiles: c.envFiles, Stack: "s"}
-		if result, err := Load(t.Context(), o); err != nil || len(result.Warnings) != 1 || !strings.Contains(result.Warnings[0], c.want) {
-			t.Errorf("%s: got %+v, %v", c.file, result, err)
+		if _, err := Load(t.Context(), o); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v", c.file, err)
 		}
 	}
 }

@@ -32,6 +32,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/host/textfile"
+	"holdfast/internal/terminal/display"
 )
 
 // Options select what Load reads.
@@ -71,8 +72,6 @@ type Result struct {
 	Unset []UnsetUse
 	// Skipped has the full names of the services whose profiles are not selected.
 	Skipped []string
-	// Misread has the names of the env files whose encoding changes their values.
-	Misread []string
 	// ExternalVolumes has the names of the volumes that must exist already.
 	ExternalVolumes []string
 	// WithStackAsProject is the result with the stack's name for COMPOSE_PROJECT_NAME, whatever the environment
@@ -85,27 +84,13 @@ type Result struct {
 	converter  *converter
 }
 
-// Strict returns an error that lists all ignored keys and misread env files, or nil if there are none.
+// Strict returns an error that lists all ignored keys, or nil if there are none.
 func (r *Result) Strict() error {
-	var faults, fixes []string
-	add := func(paths []string, one, several, fix string) {
-		if len(paths) == 0 {
-			return
-		}
-		what := several
-		if len(paths) == 1 {
-			what = one
-		}
-		faults = append(faults, fmt.Sprintf("%d %s: %s", len(paths), what, strings.Join(paths, ", ")))
-		fixes = append(fixes, fix)
-	}
-	add(r.Ignored, "key that would be ignored", "keys that would be ignored", "remove these keys")
-	add(r.Misread, "env file that would be misread", "env files that would be misread", "save these files as UTF-8 with LF")
-	if len(faults) == 0 {
+	if len(r.Ignored) == 0 {
 		return nil
 	}
-	return errkind.New(errkind.Invalid, "the Compose files have %s", strings.Join(faults, "; and ")).
-		WithHint("%s, or omit --strict", strings.Join(fixes, " and "))
+	return errkind.New(errkind.Invalid, "the Compose files have %s that would be ignored: %s",
+		display.Count(len(r.Ignored), "key"), strings.Join(r.Ignored, ", ")).WithHint("remove these keys, or omit --strict")
 }
 
 // Load reads the files and converts them. Errors name the file and the line or key at fault, fit on
@@ -155,7 +140,9 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 		return nil, err
 	}
 	restored := written.restoreValues(model, written.merged)
-	written.warnOfIncludedEnvFiles(rep)
+	if err := written.checkIncludedEnvFiles(); err != nil {
+		return nil, err
+	}
 	pass := newPassing(details, name, written)
 	project, err := decode(model, details, pass)
 	if err != nil {
@@ -182,7 +169,7 @@ func (o Options) load(ctx context.Context, details types.ConfigDetails, name *pr
 		skipped[i] = c.scoped(key, "")
 	}
 	return &Result{
-		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Unset: unset, Skipped: skipped, Misread: distinct(rep.envFiles),
+		Request: req, Warnings: rep.warnings(), Ignored: rep.ignoredKeys(), Unset: unset, Skipped: skipped,
 		ExternalVolumes: c.externalVolumes(), rereadings: append(restored, pass.rereadings...), earlier: pass.earlier, converter: c,
 	}, nil
 }
@@ -221,7 +208,7 @@ func (o Options) details(ctx context.Context, rep *report) (types.ConfigDetails,
 			d.Environment[key] = value
 		}
 	}
-	return d, o.readEnvFiles(d.Environment, dir, rep)
+	return d, o.readEnvFiles(d.Environment, dir)
 }
 
 // read returns the content of a file or of the standard input.

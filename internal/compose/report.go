@@ -8,16 +8,13 @@ import (
 
 // report collects the warnings of Load. Repeated warnings are reported once.
 type report struct {
-	lines    []string
-	keys     []string // paths of ignored keys
-	unsets   []string // names of variables that are not set, wherever they are used
-	envFiles []string // names of env files that are misread
+	lines  []string
+	keys   []string // paths of ignored keys
+	unsets []string // names of variables that are not set, wherever they are used
 }
 
 func (r *report) clone() *report {
-	return &report{
-		lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), unsets: slices.Clone(r.unsets), envFiles: slices.Clone(r.envFiles),
-	}
+	return &report{lines: slices.Clone(r.lines), keys: slices.Clone(r.keys), unsets: slices.Clone(r.unsets)}
 }
 
 // ignored reports a key that stacks do not support.
@@ -30,12 +27,6 @@ func (r *report) ignored(path string) {
 func (r *report) ignoredBecause(path, why string) {
 	r.warn(fmt.Sprintf("%s: ignored: %s", path, why))
 	r.keys = append(r.keys, fmt.Sprintf("%s (%s)", path, why))
-}
-
-// misread reports a line of an env file that does not give the value that its author sees.
-func (r *report) misread(name string, line int, why string) {
-	r.warn(fmt.Sprintf("env file: %s: line %d: %s", name, line, why))
-	r.envFiles = append(r.envFiles, name)
 }
 
 // oneLine escapes the line breaks that a quoted key may contain.

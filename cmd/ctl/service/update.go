@@ -192,7 +192,7 @@ func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *cl
 func (o *updateOptions) questions(
 	ctx context.Context, env *command.Env, c *client.Client, name string, apply edit,
 ) ([]command.Question, error) {
-	if !o.rollback && !slices.ContainsFunc([]string{"constraint-add", "mount-add", "network-add", "image"}, o.edits.fs.Changed) {
+	if !o.rollback && !slices.ContainsFunc([]string{"constraint-add", "network-add", "image"}, o.edits.fs.Changed) {
 		return nil, nil
 	}
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
@@ -215,8 +215,15 @@ func (o *updateOptions) questions(
 		o.pinned = planned
 	}
 
-	change, replaced := switchoff.Change{Before: &s.Spec, After: planned}, volumecheck.Replaced(&s.Spec, planned)
-	return []command.Question{keptBuild, switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(replaced)}, nil
+	// Who names a mount knows which volume it is, but a rollback may bring another one unnoticed.
+	var replaced []string
+	if o.rollback {
+		replaced = volumecheck.Replaced(&s.Spec, planned)
+	}
+	change := switchoff.Change{Before: &s.Spec, After: planned}
+	return []command.Question{
+		keptBuild, switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(replaced),
+	}, nil
 }
 
 func (o *updateOptions) editsSpec() bool {
@@ -278,6 +285,9 @@ func changeService(
 			return nil, err
 		}
 		warn(ctx, env, c, old, r.Service)
+		if req.Rollback == api.UpdateServiceRequest_NONE { // otherwise the user was asked
+			env.Warn(volumecheck.Question(volumecheck.Replaced(old, &r.Service.Spec)))
+		}
 		for _, dropped := range volumecheck.Dropped(old, &r.Service.Spec) {
 			env.Notef("warning: %s", dropped)
 		}

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/compose"
@@ -62,7 +63,6 @@ func (f *files) acceptFor(
 	for _, dropped := range stored.droppedVolumes(r) {
 		env.Notef("warning: %s", dropped)
 	}
-	stored.warnOfUnstuck(env, r)
 	return r, stored, f.checkChanges(ctx, env, c, r, present)
 }
 
@@ -96,17 +96,21 @@ func (stored specs) droppedVolumes(r *holdfast.DeployRequest) (changes []string)
 	return changes
 }
 
-// warnOfUnstuck names the sticky services whose files do not say so. Somebody has used the flag, and the deployment takes it back.
-func (stored specs) warnOfUnstuck(env *command.Env, r *holdfast.DeployRequest) {
-	for i := range r.Services {
-		spec := &r.Services[i]
-		old := stored.named(spec)
-		_, hasLabel := spec.Annotations.Labels[servicelabel.Sticky]
-		if old != nil && old.Sticky && !localdata.HasHomes(spec) && !hasLabel {
-			env.Notef("warning: service %s will no longer be sticky; to keep its tasks with their data, add %s=true to its deploy.labels",
-				spec.Annotations.Name, servicelabel.Sticky)
+const askUnstick = "unstick"
+
+// unstuck asks about the sticky services whose files do not say so. Somebody has used the flag, and the deployment takes it back.
+func unstuck(changes []switchoff.Change) command.Question {
+	q := command.Question{
+		Name: askUnstick, Prompt: "Let the tasks leave their nodes?",
+		WayOut: "to keep the tasks with their data, add " + servicelabel.Sticky + "=true to deploy.labels",
+	}
+	for _, change := range changes {
+		_, hasLabel := change.After.Annotations.Labels[servicelabel.Sticky]
+		if change.Before.Sticky && !localdata.HasHomes(change.After) && !hasLabel {
+			q.Causes = append(q.Causes, "service "+change.After.Annotations.Name+" will no longer be sticky")
 		}
 	}
+	return q
 }
 
 // containerOf returns the container of a spec. Both may be nil.

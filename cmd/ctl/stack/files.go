@@ -29,7 +29,7 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 	fs.StringArrayVar(&f.profiles, "profile", nil, "also deploy the services of the profile `NAME`; * for all profiles")
 	fs.BoolVar(&f.strict, "strict", false,
 		"fail instead of printing a warning if a key in the files has no effect, "+
-			"if an env file is not UTF-8, if the name or the path of a volume changes, "+
+			"if the name or the path of a volume changes, "+
 			"if a change would not take effect, or if a registry cannot be asked for a digest; later releases may refuse more")
 }
 

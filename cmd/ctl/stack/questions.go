@@ -27,7 +27,7 @@ const (
 func deployQuestions() []string {
 	return []string{
 		askUnset, volumecheck.Ask, switchoff.Ask, askStopJob, askHostNetwork, switchoff.AskAlias, askCollision, askRotation,
-		registry.AskKeepBuild,
+		askUnstick, registry.AskKeepBuild,
 	}
 }
 
@@ -62,6 +62,7 @@ func (o *deployOptions) questions(
 		o.unsetVariables(unset, planned, stored),
 		volumecheck.Question(stored.changedVolumes(r)),
 		switchoff.Question(ctx, c, changes...),
+		unstuck(changes),
 		stopped,
 		movesToHost(changes),
 		switchoff.AliasQuestion(changes...),

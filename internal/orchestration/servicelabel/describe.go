@@ -28,6 +28,6 @@ func Descriptions() (all []Description) {
 	}
 	return append(all,
 		Description{CacheVolumes, "", "`true` if the local volumes are caches, so that tasks fail over without them"},
-		Description{ShareVolumes, "", "`true` if a task and its successor may write to a local volume at the same time"},
+		Description{ShareVolumes, "", "`true` if a task and its successor may write to a volume at the same time"},
 	)
 }

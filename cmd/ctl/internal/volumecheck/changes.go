@@ -27,25 +27,45 @@ import (
 // Ask is the name of the question about the results of Replaced.
 const Ask = "other-volume"
 
-// Replaced describes each mount path at which a spec has another volume in the place of one with data. old may be nil.
+// Replaced describes each path at which a spec no longer has a volume with data, but something else, or has moved that volume away. The
+// program then starts without its data. old may be nil.
 func Replaced(old, spec *api.ServiceSpec) (changes []string) {
 	for _, before := range mountsWithData(old) {
-		if m := volumeAt(spec, before.Target); m != nil && m.Source != before.Source {
-			changes = append(changes, fmt.Sprintf("service %s: the volume at %s changes from %s to %s, and the data is not copied",
-				spec.Annotations.Name, m.Target, before.Source, cmp.Or(m.Source, "an anonymous one")))
+		var change string
+		switch inPlace, moved := successorsOf(before, spec); {
+		case inPlace != nil && (inPlace.Source != before.Source || !isVolume(inPlace)):
+			change = fmt.Sprintf("the volume at %s changes from %s to %s, and the data is not copied",
+				inPlace.Target, before.Source, cmp.Or(inPlace.Source, "an anonymous one"))
+		case inPlace == nil && moved != nil:
+			change = fmt.Sprintf("the volume %s is no longer mounted at %s, but at %s", before.Source, before.Target, moved.Target)
+		default:
+			continue
+		}
+		changes = append(changes, "service "+spec.Annotations.Name+": "+change)
+	}
+	return changes
+}
+
+// Dropped describes each volume with data that a spec does without. old may be nil.
+func Dropped(old, spec *api.ServiceSpec) (changes []string) {
+	for _, m := range mountsWithData(old) {
+		if inPlace, moved := successorsOf(m, spec); inPlace == nil && moved == nil {
+			changes = append(changes, fmt.Sprintf("service %s: the volume %s is no longer mounted at %s", spec.Annotations.Name, m.Source, m.Target))
 		}
 	}
 	return changes
 }
 
-// Dropped describes each mount path at which a spec no longer has a volume. old may be nil.
-func Dropped(old, spec *api.ServiceSpec) (changes []string) {
-	for _, m := range mountsWithData(old) {
-		if volumeAt(spec, m.Target) == nil {
-			changes = append(changes, fmt.Sprintf("service %s: the volume %s is no longer mounted at %s", spec.Annotations.Name, m.Source, m.Target))
+// successorsOf returns the mount that a spec has at the path of an earlier one, and one with its volume. Both may be nil.
+func successorsOf(before *api.Mount, spec *api.ServiceSpec) (inPlace, moved *api.Mount) {
+	for _, m := range spec.Task.GetContainer().GetMounts() {
+		if path.Clean(m.GetTarget()) == path.Clean(before.Target) {
+			inPlace = m
+		} else if isVolume(m) && m.Source == before.Source {
+			moved = m
 		}
 	}
-	return changes
+	return inPlace, moved
 }
 
 func mountsWithData(spec *api.ServiceSpec) []*api.Mount {
@@ -55,15 +75,6 @@ func mountsWithData(spec *api.ServiceSpec) []*api.Mount {
 	return slices.DeleteFunc(slices.Clone(spec.Task.GetContainer().GetMounts()), func(m *api.Mount) bool {
 		return !isVolume(m) || m.Source == "" || servicelabel.IsCache(spec, &spec.Task, m)
 	})
-}
-
-func volumeAt(spec *api.ServiceSpec, target string) *api.Mount {
-	for _, m := range spec.Task.GetContainer().GetMounts() {
-		if isVolume(m) && path.Clean(m.Target) == path.Clean(target) {
-			return m
-		}
-	}
-	return nil
 }
 
 func isVolume(m *api.Mount) bool {

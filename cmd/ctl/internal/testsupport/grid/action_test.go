@@ -54,7 +54,7 @@ func (a actor) bring(how string, v version) {
 		if len(v.constraints()) > 0 {
 			constraint = "--constraint-add"
 		}
-		line := fmt.Sprintf("service update --image %s %s %s --reserve-memory %d %s", v.image(), constraint, noNode, v.memory(), web)
+		line := fmt.Sprintf("service update --yes=no-node --image %s %s %s --reserve-memory %d %s", v.image(), constraint, noNode, v.memory(), web)
 		a.ctl(request{kind: brings, version: v}, line, "")
 	case "docker-update":
 		a.dockerUpdate(request{kind: brings, version: v}, "update --image "+v.image(), withVersion(v))
@@ -67,6 +67,10 @@ func (a actor) bring(how string, v version) {
 
 func (a actor) deploy(how string, v version, dbProgram string) {
 	line := "stack deploy -c - s" + map[string]string{"atomic": " --atomic", "strict": " --atomic --strict"}[how]
+	line += " --yes=no-node"
+	if how != "strict" { // that user lets a migration end
+		line += ",stop-job"
+	}
 	if a.isPrivate {
 		line += " --with-registry-auth"
 	}
@@ -104,7 +108,7 @@ func (a actor) take(action string, number int) {
 	case "stable":
 		a.ctl(request{kind: goesBack}, "service rollback --to stable "+web, "")
 	case "stack-back":
-		a.ctl(request{kind: goesBack}, "stack rollback s", "")
+		a.ctl(request{kind: goesBack}, "stack rollback --yes=stop-job s", "")
 	case "ui-back":
 		a.do(request{kind: goesBack, isDetached: true}, "the first rollback of the stack in the web UI", a.pressRollback)
 	case "elect", "outage", "reboot", "cut", "drain", "kill":

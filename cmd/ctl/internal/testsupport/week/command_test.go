@@ -54,7 +54,18 @@ func (a *action) rollsOut() bool {
 func (w *world) run(line string) outcome { return w.runWith(line, "", "") }
 
 func (w *world) runWith(line, stdin, image string) outcome {
-	return w.act(&action{line: "ctl " + line, image: image}, func() outcome { return w.ctl(line, stdin) })
+	return w.act(&action{line: "ctl " + line, image: image}, func() outcome { return w.ctl(line+answersFor(line), stdin) })
+}
+
+// answersFor returns the flag with which the user of a week agrees to stop tasks.
+func answersFor(line string) string {
+	switch {
+	case strings.HasPrefix(line, "stack deploy"):
+		return " --yes=stop-job,no-node"
+	case strings.HasPrefix(line, "stack rollback"):
+		return " --yes=stop-job"
+	}
+	return ""
 }
 
 func (w *world) act(a *action, do func() outcome) outcome {

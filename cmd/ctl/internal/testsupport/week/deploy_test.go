@@ -98,7 +98,7 @@ func (w *world) deploy(s *step) {
 	}
 	switch {
 	case w.kind != stack && !withDocker:
-		w.runWith(fmt.Sprintf("service update --image %s %s %s web%s", image, flag, nowhere, detach), "", image)
+		w.runWith(fmt.Sprintf("service update --yes=no-node --image %s %s %s web%s", image, flag, nowhere, detach), "", image)
 	case w.kind == stack && !withDocker:
 		w.deployStack(choose(s, "", " --atomic") + detach)
 	case w.kind == stack && choose(s, "", "slowly") != "":
@@ -135,7 +135,7 @@ func (w *world) deployStackSlowly() {
 	w.act(&action{line: "ctl stack deploy -c - shop -d", image: w.file.web}, func() outcome {
 		w.Manager.Latency.Store(int64(300 * time.Millisecond))
 		defer w.Manager.Latency.Store(0)
-		return w.ctl("stack deploy -c - shop -d", w.compose())
+		return w.ctl("stack deploy -c - shop -d --yes=stop-job,no-node", w.compose())
 	})
 }
 

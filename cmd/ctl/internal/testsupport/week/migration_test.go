@@ -133,7 +133,7 @@ func (w *world) completedRuns() (n int) {
 
 func TestRollbackRunsAMigrationWhoseConfigHasNeverCompleted(t *testing.T) {
 	duringMigration(t, func(w *world) {
-		w.wantOutput("stack deploy -c - shop", migratingWith("three"), "warning: the job shop_migrate is running, and the deployment stops it")
+		w.wantOutput("stack deploy --yes=stop-job -c - shop", migratingWith("three"), "warning: the job shop_migrate is running")
 		for _, c := range []struct{ release, runs int }{{1, 2}, {2, 3}, {3, 3}, {2, 3}} {
 			w.must(fmt.Sprint("stack rollback shop --to ", c.release))
 			if got := w.completedRuns(); got != c.runs {
@@ -143,8 +143,8 @@ func TestRollbackRunsAMigrationWhoseConfigHasNeverCompleted(t *testing.T) {
 	})
 }
 
-func TestStrictDeploymentStopsNoMigration(t *testing.T) {
-	const refusal = "job shop_migrate: is running, and the deployment would stop it"
+func TestDeploymentStopsNoMigration(t *testing.T) {
+	const refusal = "this needs confirmation: the job shop_migrate is running"
 	for name, c := range map[string]struct{ file, want string }{
 		"its config changes":    {migratingWith("three"), refusal},
 		"its image changes":     {strings.Replace(migratingWith("two"), "one:work", "two:work", 1), refusal},
@@ -154,7 +154,7 @@ func TestStrictDeploymentStopsNoMigration(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			duringMigration(t, func(w *world) {
-				w.wantOutput("stack deploy --strict -c - shop", c.file, c.want)
+				w.wantOutput("stack deploy -c - shop", c.file, c.want)
 				time.Sleep(time.Minute)
 				if got := w.completedRuns(); got != 2 {
 					t.Errorf("%d runs have completed", got)

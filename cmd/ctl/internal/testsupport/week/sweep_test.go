@@ -140,14 +140,15 @@ func TestGlobalServiceKeepsATask(t *testing.T) {
 		w.wantSuccess(w.deployFile(flags, on("none")), true)
 		w.wantSuccess(w.deployFile(flags, on("n1")), true)
 		w.wantSuccess(w.deployFile(flags, on("n2")), true)
-		failed := w.deployFile(flags, on("typo"))
+		w.wantSuccess(w.deployFile(flags, on("typo")), false) // it needs an answer
+		failed := w.deployFile(flags+" --yes=no-node", on("typo"))
 		w.wantSuccess(failed, false)
 
 		advice := "deploy the same file again"
 		if flags == "--atomic" {
 			advice = "first set these constraints with ctl service update"
 			w.wantNodes("shop_web", "n2")
-			w.must("service update --constraint-rm node.hostname==n2 --constraint-add node.hostname==typo shop_web")
+			w.must("service update --yes --constraint-rm node.hostname==n2 --constraint-add node.hostname==typo shop_web")
 		}
 		if !strings.Contains(failed.output, "to switch it off on purpose, "+advice) {
 			w.t.Errorf("the advice is missing:\n%s", failed.output)
@@ -163,7 +164,7 @@ func TestRollbackKeepsAGlobalServiceSwitchedOff(t *testing.T) {
 	sweep(t, "", seconds(3, 60), func(w *world, pause time.Duration) {
 		w.wantSuccess(w.deployFile("", global("1-good")), true)
 		w.wantSuccess(w.deployFile("", global("2-good")), true)
-		w.must("service update --constraint-add node.hostname==none shop_web")
+		w.must("service update --yes --constraint-add node.hostname==none shop_web")
 		time.Sleep(pause)
 
 		w.wantOutput("stack rollback shop", "", "ctl stack rollback shop --to 1")
