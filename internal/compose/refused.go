@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// One rule divides the keys that a cluster cannot apply. Ignoring a key may grant a container less, but never more, and never move its data.
-// So privileged is ignored with a warning, and the keys in this file are refused.
+// One rule divides the keys that a cluster cannot apply. Ignoring a key may grant a container less, but never more, and never move its
+// data. So privileged is ignored with a warning, and the keys in this file are refused.
 
 // refusal describes a key of a service that can be neither applied nor ignored.
 type refusal struct {

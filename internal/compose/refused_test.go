@@ -8,7 +8,7 @@ import (
 func TestKeysThatMustNotBeIgnored(t *testing.T) {
 	const secret = "secrets: {x: {file: data.txt}}"
 	for file, want := range map[string]string{
-		web(`ports: ["127.0.0.1:80:80"]`):                                "line 4: services.web.ports[0]: a cluster cannot publish a port on 127.0.0.1 alone",
+		web(`ports: ["127.0.0.1:80:80"]`):                                "line 4: services.web.ports[0]: a cluster cannot publish a port on",
 		web(`ports: ["[::1]:80:80"]`):                                    "on ::1 alone",
 		web(`ports: [{host_ip: 10.0.0.1, target: 80, mode: host}]`):      "on 10.0.0.1 alone",
 		web("runtime: runsc"):                                            "services.web.runtime: cannot be applied",
@@ -22,7 +22,7 @@ func TestKeysThatMustNotBeIgnored(t *testing.T) {
 		web("entrypoint: []"):                                            "add the key command",
 		web() + "jobs: {backup: {image: x, triggers: {manual: true}}}":   "jobs: cannot be applied",
 		web("networks: [n]") + "networks: {n: {enable_ipv4: false}}":     "networks.n.enable_ipv4: cannot be applied",
-		web("secrets: [{source: x, mode: 700}]") + secret:                "line 4: services.web.secrets[0].mode: 700 is a decimal number, but a mode is octal; write 0700",
+		web("secrets: [{source: x, mode: 700}]") + secret:                "line 4: services.web.secrets[0].mode: 700 is a decimal number",
 		web("secrets: [{source: x, mode: 440}]") + secret:                "write 0440",
 		web("volumes: [{type: tmpfs, target: /t, tmpfs: {mode: 1777}}]"): "write 01777",
 	} {

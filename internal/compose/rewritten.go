@@ -25,8 +25,8 @@ func textKeys() keys {
 	}
 }
 
-// restoreValues gives the unquoted values that YAML has changed the text that the user typed. docs are those that the model was loaded from.
-// It starts from the model, so that it leaves out a value that is overridden, or that belongs to a service which is not deployed.
+// restoreValues gives the unquoted values that YAML has changed the text that the user typed. docs are those that the model was loaded
+// from. It starts from the model, so that it leaves out a value that is overridden, or that belongs to a service which is not deployed.
 func (s *sources) restoreValues(model map[string]any, docs []document) (restored []rereading) {
 	for section, k := range textKeys() {
 		for name, object := range mappings(model, section) {

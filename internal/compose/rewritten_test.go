@@ -101,7 +101,8 @@ func TestRunningServiceKeepsItsReading(t *testing.T) {
 
 		err = result.CheckReadings(func(string) *api.ServiceSpec { return stored })
 		text := strings.ReplaceAll(fmt.Sprint(err, errkind.Hint(err)), dir, "")
-		if (err != nil) != (c.refusal != "") || !strings.Contains(text, c.refusal) || strings.Contains(text, "345") || strings.Contains(text, "534") {
+		showsValue := strings.Contains(text, "345") || strings.Contains(text, "534")
+		if (err != nil) != (c.refusal != "") || !strings.Contains(text, c.refusal) || showsValue {
 			t.Errorf("%s with %s: got %s", c.line, c.stored, text)
 		}
 	}

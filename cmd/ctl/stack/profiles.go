@@ -14,7 +14,9 @@ import (
 
 // keepSkipped adds the deployed services whose profiles are not selected to a request, as they are. A forgotten --profile must not remove
 // them, and the release must have them, or a rollback to it would.
-func (stored specs) keepSkipped(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, skipped []string) error {
+func (stored specs) keepSkipped(
+	ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, skipped []string,
+) error {
 	skipped = slices.DeleteFunc(slices.Clone(skipped), func(name string) bool { return stored[strings.ToLower(name)] == nil })
 	if len(skipped) == 0 {
 		return nil

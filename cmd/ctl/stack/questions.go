@@ -32,7 +32,9 @@ func deployQuestions() []string {
 }
 
 // confirm asks all questions about a deployment together. A dry run only warns. The results are those of Env.Agree.
-func (o *deployOptions) confirm(ctx context.Context, env *command.Env, questions []command.Question) (context.Context, context.CancelFunc, error) {
+func (o *deployOptions) confirm(
+	ctx context.Context, env *command.Env, questions []command.Question,
+) (context.Context, context.CancelFunc, error) {
 	if o.dryRun {
 		env.Warn(questions...)
 		questions = nil

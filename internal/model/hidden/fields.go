@@ -27,10 +27,10 @@ type (
 	engineError   string            // see cutEngineError
 )
 
+const failure = "the cause of a failure"
+
 // fieldsOf returns the fields of a message that may contain a password, without those of the messages in it.
 func fieldsOf(message any) []field {
-	const failure = "the cause of a failure"
-
 	switch m := message.(type) {
 	case *api.ContainerSpec:
 		return []field{{"the value of a variable", (*variables)(&m.Env)}, {"a command", &m.Command}, {"arguments", &m.Args}}
@@ -58,8 +58,14 @@ func fieldsOf(message any) []field {
 		return []field{{"the digest of a spec", &m.FailedCanary}}
 	case *api.JobRun:
 		return []field{{"the digest of a spec", &m.SpecDigest}, {failure, (*report)(&m.Message)}}
+	}
+	return failuresOf(message)
+}
 
-	// An engine quotes the parts of a spec that it cannot use, and the managers quote the engine.
+// failuresOf is fieldsOf for the causes of failures. An engine quotes the parts of a spec that it cannot use, and the managers quote the
+// engine.
+func failuresOf(message any) []field {
+	switch m := message.(type) {
 	case *api.Task:
 		if mayQuoteValues(m) {
 			return []field{{failure, (*engineError)(&m.Status.Err)}}

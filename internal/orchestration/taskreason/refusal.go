@@ -37,8 +37,6 @@ func Words(code, argument string) string {
 		return "drained"
 	case Paused:
 		return "paused"
-	case Constraint:
-		return "excluded by the constraint " + argument
 	case Platform:
 		return "on a different platform"
 	case Resources:
@@ -55,6 +53,14 @@ func Words(code, argument string) string {
 		return "without enough volumes of the group"
 	case Failing:
 		return "known to fail the tasks of this service"
+	}
+	return wordsWithArgument(code, argument)
+}
+
+func wordsWithArgument(code, argument string) string {
+	switch code {
+	case Constraint:
+		return "excluded by the constraint " + argument
 	case EarlierCopy:
 		return "holding an earlier copy of the volume " + argument
 	case OtherSlot:

@@ -14,8 +14,8 @@ import (
 // AskSwarm is the name of the question of ChangeOrConfirm.
 const AskSwarm = "change-swarm"
 
-// ChangeOrConfirm calls change. If the cluster follows a Docker swarm, which the change is sent to, it calls show before, and asks the user.
-// show prints what will change to the given Env, and reports whether there is anything.
+// ChangeOrConfirm calls change. If the cluster follows a Docker swarm, which the change is sent to, it calls show before, and asks the
+// user. show prints what will change to the given Env, and reports whether there is anything.
 func (e *Env) ChangeOrConfirm(
 	ctx context.Context, c *client.Client, show func(*Env) (bool, error), change func(context.Context) error,
 ) error {

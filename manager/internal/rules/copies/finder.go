@@ -189,8 +189,8 @@ func (q search) chooseForOnlySlot(candidates []*api.LocalVolume) []*api.LocalVol
 	return slices.CompactFunc(chosen, func(a, b *api.LocalVolume) bool { return a.NodeID == b.NodeID })
 }
 
-// sharesDataWith reports whether a writer means the same data as the slot, wherever that is pinned. That includes a service of the same stack
-// without constraints: docker stack deploy creates services one by one, so a sidecar may have got its node before its database.
+// sharesDataWith reports whether a writer means the same data as the slot, wherever that is pinned. That includes a service of the same
+// stack without constraints: docker stack deploy creates services one by one, so a sidecar may have got its node before its database.
 func (q search) sharesDataWith(w api.LocalVolume_Writer) bool {
 	stack := q.service.Spec.Annotations.Labels[kinds.StackLabel]
 	if w.Service == q.writer.Service || stack == "" {

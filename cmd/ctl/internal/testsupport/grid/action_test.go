@@ -54,8 +54,8 @@ func (a actor) bring(how string, v version) {
 		if len(v.constraints()) > 0 {
 			constraint = "--constraint-add"
 		}
-		line := fmt.Sprintf("service update --yes=no-node --image %s %s %s --reserve-memory %d %s", v.image(), constraint, noNode, v.memory(), web)
-		a.ctl(request{kind: brings, version: v}, line, "")
+		line := fmt.Sprintf("service update --image %s %s %s --reserve-memory %d %s", v.image(), constraint, noNode, v.memory(), web)
+		a.ctl(request{kind: brings, version: v}, line+" --yes=no-node", "")
 	case "docker-update":
 		a.dockerUpdate(request{kind: brings, version: v}, "update --image "+v.image(), withVersion(v))
 	case "docker-deploy":
