@@ -94,7 +94,7 @@ func TestHandBackKeepsTheKeyInForce(t *testing.T) {
 	}
 }
 
-func TestLastManagerEngineIsDemotedAfterAWarning(t *testing.T) {
+func TestLastManagerEngineIsDemotedOnlyWithConsent(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
 	h := oneMachine(t).managers[0]
@@ -102,7 +102,8 @@ func TestLastManagerEngineIsDemotedAfterAWarning(t *testing.T) {
 	if _, err := h.try("ctl node demote "+h.name, "n"); err == nil {
 		t.Error("the command succeeds although it was declined")
 	}
+	h.prints("ctl node demote "+h.name+" 2>&1 | grep -c 'add --yes=last-manager'", "1")
 	h.prints(role+h.name, "manager")
-	h.prints("ctl node update --role worker "+h.name+" 2>&1 | grep -c 'warning: without a manager engine'", "1")
+	h.prints("ctl node update --yes=last-manager --role worker "+h.name+" 2>&1 | grep -c 'warning: without a manager engine'", "1")
 	h.prints(role+h.name, "worker")
 }

@@ -17,7 +17,6 @@ import (
 )
 
 const oneOffStack = `
-x-holdfast-container-options: true
 services:
   web:
     image: app:1

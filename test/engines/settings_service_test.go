@@ -26,13 +26,12 @@ func serviceSettings() []settingGroup {
 			},
 		}).inCI(),
 		one("labels", setting{
-			fields: "annotations.labels", warns: onChange("keep the old value of the label word; to replace the tasks, run"),
+			fields: "annotations.labels",
 			set: func(x *trial) {
 				x.spec.Annotations.Labels, x.c.Env = map[string]string{"word": x.word()}, []string{`WORD={{index .Service.Labels "word"}}`}
 			},
 			check: func(x *trial) {
 				x.want("found by the label", x.ctl("service", "ls", "-q", "--filter", "label=word="+x.word()), x.id)
-				x.afterRemedy()
 				each(func(x *trial, b *box) { x.has(b.proc("environ"), "WORD="+x.word()) })(x)
 			},
 		}).inCI(),

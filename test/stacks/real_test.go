@@ -280,7 +280,9 @@ func TestUnsetVariables(t *testing.T) {
 		t.Run(app.name, func(t *testing.T) {
 			s := newSession(t, testcluster.New(t, 1))
 			s.createExternal(app)
-			s.show(0, append(append([]string{"stack", "deploy"}, s.copyInputs(app)...), "app")...)
+			deploy := append([]string{"stack", "deploy"}, s.copyInputs(app)...)
+			s.show(2, append(deploy, "app")...)
+			s.show(0, append(deploy, "--yes=unset-variables", "app")...)
 			s.show(0, "service", "inspect", app.changed)
 			s.golden(app.name + "-unset")
 		})

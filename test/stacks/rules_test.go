@@ -273,6 +273,8 @@ func testEachManager(s *session) {
 
 func testBadFiles(s *session) {
 	s.refused(1, "app", "services: {web: {image: 'web:1', ports: ['99999:80']}}", "services.web.ports[0]", "99999")
+	s.refused(1, "app", "services: {web: {image: 'web:1', ports: ['127.0.0.1:80:80']}}", "services.web.ports[0]", "only to everybody")
+	s.refused(2, "app", "services: {web: {image: 'web${NO_SUCH_VARIABLE}'}}", "NO_SUCH_VARIABLE", "--yes=unset-variables")
 	s.refused(1, "app", "services: {web: {imag: 'web:1'}}", "services.web", "imag")
 	s.refused(1, "app", "services: {web: {image: 'web:1', secrets: [gone]}}", "services.web", "gone")
 	s.refused(1, "app", "services: {web: {image: 'web:1', configs: [c]}}\nconfigs: {c: {file: gone.conf}}",
@@ -290,25 +292,23 @@ version: "3.9"
 x-note: kept to oneself
 services:
   web:
-    image: web${NO_SUCH_VARIABLE}
+    image: web
     build: .
     container_name: web
     depends_on: [db]
-    ports: ['127.0.0.1:8080:80']
-  db: {image: 'db:1', privileged: true, tmpfs: /tmp}
+    expose: [80]
+  db: {image: 'db:1', privileged: true}
 networks: {idle: {}}
 `)
 	s.says(r.Err,
-		"warning: variable NO_SUCH_VARIABLE is not set",
 		"warning: services.web.build: not supported, ignored",
 		"warning: services.web.container_name: not supported, ignored",
-		"warning: services.web.ports[0].host_ip: not supported, ignored",
+		"warning: services.web.expose: not supported, ignored",
 		"warning: services.db.privileged: not supported, ignored",
-		"warning: services.db.tmpfs: not supported, ignored",
 		"warning: networks.idle: ignored",
 	)
-	if n := strings.Count(r.Err, "warning: "); n != 7 {
-		s.t.Errorf("%d lines of warnings, want 7:\n%s", n, r.Err)
+	if n := strings.Count(r.Err, "warning: "); n != 5 {
+		s.t.Errorf("%d lines of warnings, want 5:\n%s", n, r.Err)
 	}
 	s.run(0, "stack", "rm", "app")
 }

@@ -30,7 +30,7 @@ func (f *files) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&f.strict, "strict", false,
 		"fail instead of printing a warning if a key in the files has no effect, "+
 			"if the name or the path of a volume changes, "+
-			"if a change would not take effect, or if a registry cannot be asked for a digest; later releases may refuse more")
+			"or if a change would not take effect; later releases may refuse more")
 }
 
 // addPrune adds --prune. For a command without it, load returns a request that removes nothing.
