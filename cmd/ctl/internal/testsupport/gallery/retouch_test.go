@@ -111,7 +111,7 @@ func retouchRealValues(text string) string {
 		{`0\.0\.0\.0:\d+`, "0.0.0.0:40000"},
 		{`(?s)(-----BEGIN CERTIFICATE-----).*?(-----END)`, "$1\n…\n$2"},
 		{`\d{4}-\d\d-\d\d \d\d:\d\d`, "2028-01-04 10:00"},
-		{`(?m)^[0-9a-f]{32}`, "557c12f2a6517d3ae008a4b3d182b352"},
+		{`(?m)^[0-9a-f]{30}([0-9a-f]{2}|  )`, "557c12f2a6517d3ae008a4b3d182b352"}, // a serial has no leading zero byte
 		{`/[A-Z2-7]{26}/`, "/…/"},
 		{`(?m)^CTL +GO +REVISION\n(\S+) +go.*`, "CTL         GO         REVISION\n$1   go1.26.0"},
 		{`ASKED +PID`, "ASKED    PID"},
