@@ -104,6 +104,6 @@ func TestLastManagerEngineIsDemotedOnlyWithConsent(t *testing.T) {
 	}
 	h.prints("ctl node demote "+h.name+" 2>&1 | grep -c 'add --yes=last-manager'", "1")
 	h.prints(role+h.name, "manager")
-	h.prints("ctl node update --yes=last-manager --role worker "+h.name+" 2>&1 | grep -c 'warning: without a manager engine'", "1")
+	h.run("ctl node update --yes=last-manager --role worker " + h.name)
 	h.prints(role+h.name, "worker")
 }

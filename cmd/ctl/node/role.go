@@ -57,6 +57,9 @@ func confirmLastDemotion(env *command.Env, cmd *cobra.Command, isRemoval bool, n
 		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error { // the question must not count towards --timeout
+		if env.IsAnswered(name) {
+			return run(cmd, args)
+		}
 		if err := look(cmd, args); err != nil {
 			return err
 		}
