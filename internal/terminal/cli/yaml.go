@@ -38,7 +38,7 @@ func withLiterals(tree any, ambiguous *regexp.Regexp) any {
 	case json.Number:
 		return number(string(tree))
 	case string:
-		if ambiguous.MatchString(tree) || isUnsafeBlock(tree) {
+		if ambiguous.MatchString(tree) || isUnsafeBlock(tree) || hasOddSpace(tree) {
 			return quoted(tree)
 		}
 	case []any:
@@ -75,6 +75,12 @@ func number(text string) *yaml.Node {
 func isUnsafeBlock(s string) bool {
 	isBlock := strings.Contains(s, "\n")
 	return (isBlock && strings.IndexFunc(s, unicode.IsSpace) == 0) || strings.ContainsAny(s, "\u0085\u2028\u2029")
+}
+
+// hasOddSpace reports whether a string has a space that YAML does not take for one, such as a no-break space. Without quotes, that would
+// pass for a mistake in the indentation.
+func hasOddSpace(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) })
 }
 
 type quoted string

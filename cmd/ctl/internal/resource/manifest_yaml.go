@@ -133,7 +133,7 @@ func (r *yamlReader) object(n *yaml.Node, at place, depth int) (map[string]any, 
 			return nil, errorAt(key.Line, "duplicate key %q", key.Value)
 		case key.Style == 0 && strings.HasPrefix(key.Value, "\u00a0"): // it looks indented, but belongs to the outer object
 			return nil, errorAt(key.Line, "the key %q begins with a space", key.Value)
-		case value.Line > key.Line && looksLikeMember(value):
+		case value.Line > key.Line && key.Column == n.Column && looksLikeMember(value): // after "? KEY", every value has its own line
 			return nil, errorAt(value.Line, "%.60q would be one string; put a space after the colon, or put it in quotes", value.Value)
 		}
 

@@ -15,10 +15,11 @@ import (
 // anyJSON draws the text of a JSON value. It prefers what YAML reads in another way than JSON does.
 func anyJSON(t *rapid.T, depth int) string {
 	text := func() string {
-		spaces := rapid.StringOf(rapid.RuneFrom([]rune("a \t\n\r#:-\u0085\u2028\ufeff")))
+		spaces := rapid.StringOf(rapid.RuneFrom([]rune("a \t\n\r#:-\u0085\u00a0\u2028\u3000\ufeff")))
 		quoted, _ := json.Marshal(rapid.OneOf(rapid.String(), spaces).Draw(t, "text"))
 		return rapid.SampledFrom([]string{
-			string(quoted), string(quoted), `"<<"`, `"no"`, `"~"`, `"1e3"`, `"0x1f"`, `"012"`, `"1:30"`, `"2026-01-02"`, `"\ud83d\ude00"`, `"a\/b"`,
+			string(quoted), string(quoted), `"<<"`, `"no"`, `"~"`, `"1e3"`, `"0x1f"`, `"012"`, `"1:30"`, `"a:b"`,
+			`"2026-01-02"`, `"\ud83d\ude00"`, `"a\/b"`,
 		}).Draw(t, "string")
 	}
 	var parts []string
