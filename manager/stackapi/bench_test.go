@@ -111,3 +111,20 @@ func BenchmarkReleases(b *testing.B) {
 		}
 	})
 }
+
+// BenchmarkDryRun plans a deployment of 400 services on one network. ctl does that before each deployment, and it holds the write lock.
+func BenchmarkDryRun(b *testing.B) {
+	f := newFixture(b)
+	r := &holdfast.DeployRequest{Name: "a", Networks: []api.NetworkSpec{{Annotations: api.Annotations{Name: "a_default"}}}}
+	for i := range 400 {
+		s := serviceSpec(fmt.Sprint("a_s", i))
+		s.Task.Networks = []*api.NetworkAttachmentConfig{{Target: "a_default", Aliases: []string{fmt.Sprint("s", i)}}}
+		r.Services = append(r.Services, s)
+	}
+	f.deploy(r)
+
+	r.DryRun = true
+	for b.Loop() {
+		must(f.Deploy(b.Context(), r))
+	}
+}

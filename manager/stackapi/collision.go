@@ -44,37 +44,62 @@ func hostsOf(s *api.Service, network string) []string {
 	return append(aliases, strings.ToLower(s.Spec.Annotations.Name))
 }
 
-// answering returns the services that a client reaches under a name, sorted by their names.
+// answering returns the services that a client reaches under a name, sorted by their names. Its networks must be loaded.
 func (h *hostTable) answering(client *api.Service, host string) (found []*api.Service) {
 	for _, network := range kinds.NetworksOf(&client.Spec) {
-		h.load(network)
 		found = append(found, h.aliases[network][host]...)
 	}
 	slices.SortFunc(found, func(a, b *api.Service) int { return strings.Compare(a.Spec.Annotations.Name, b.Spec.Annotations.Name) })
 	return slices.CompactFunc(found, func(a, b *api.Service) bool { return a.ID == b.ID })
 }
 
+// neighbors returns the services that share a network with those of a stack, by their IDs. It also loads all their networks.
+func (h *hostTable) neighbors(stack string) map[string]*api.Service {
+	for own := range find(h.tx, store.Services, store.ByStack(stack)) {
+		for _, network := range kinds.NetworksOf(&own.Spec) {
+			h.load(network)
+		}
+	}
+
+	all := map[string]*api.Service{}
+	for _, members := range h.members {
+		for _, s := range members {
+			all[s.ID] = s
+		}
+	}
+	for _, s := range all {
+		for _, network := range kinds.NetworksOf(&s.Spec) {
+			h.load(network)
+		}
+	}
+	return all
+}
+
+// isMixed reports whether some services belong to a stack, and others do not.
+func isMixed(stack string, some []*api.Service) bool {
+	isOwn := func(s *api.Service) bool { return services().belongsTo(stack, s) }
+	return slices.ContainsFunc(some, isOwn) && slices.ContainsFunc(some, func(s *api.Service) bool { return !isOwn(s) })
+}
+
 // findCollisions returns the ambiguous names that are in use, and to which a service of a stack answers.
 func findCollisions(tx store.ReadTx, stack string) (all []*holdfast.NameCollision) {
 	table := &hostTable{tx: tx, members: map[string][]*api.Service{}, aliases: map[string]map[string][]*api.Service{}}
-	type use struct{ client, host string }
-	seen := map[use]bool{}
-	isForeign := func(s *api.Service) bool { return !services().belongsTo(stack, s) }
+	clients := table.neighbors(stack)
 
-	for own := range find(tx, store.Services, store.ByStack(stack)) {
-		for _, network := range kinds.NetworksOf(&own.Spec) {
-			table.load(network)
-			for _, client := range table.members[network] {
-				for _, host := range hostsOf(own, network) {
-					answering := table.answering(client, host)
-					if !slices.ContainsFunc(answering, isForeign) || seen[use{client.ID, host}] {
-						continue
-					}
-					seen[use{client.ID, host}] = true
-					if namesHost(client, host) {
-						all = append(all, newCollision(client, host, answering))
-					}
-				}
+	// This runs under the write lock. So it asks the clients only about the few names that another stack has too.
+	anywhere := map[string][]*api.Service{}
+	for _, onNetwork := range table.aliases {
+		for host, answering := range onNetwork {
+			anywhere[host] = append(anywhere[host], answering...)
+		}
+	}
+	for host, candidates := range anywhere {
+		if !isMixed(stack, candidates) {
+			continue
+		}
+		for _, client := range clients {
+			if answering := table.answering(client, host); isMixed(stack, answering) && namesHost(client, host) {
+				all = append(all, newCollision(client, host, answering))
 			}
 		}
 	}

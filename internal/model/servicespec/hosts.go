@@ -3,6 +3,7 @@ package servicespec
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 )
@@ -10,6 +11,12 @@ import (
 // MentionsHost reports whether the variables or the command of a container use a host name: in a URL, before a port, or as the whole value
 // of a variable that is named like an address.
 func MentionsHost(c *api.ContainerSpec, host string) bool {
+	// Most containers lack the name, and compiling the patterns takes much longer than finding that out.
+	texts := slices.Concat(c.GetEnv(), c.GetCommand(), c.GetArgs())
+	if !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(host)) }) {
+		return false
+	}
+
 	const (
 		before = `(^|[^\w./-])`
 		after  = `($|[^\w.@-])`
@@ -21,5 +28,5 @@ func MentionsHost(c *api.ContainerSpec, host string) bool {
 
 	inText := regexp.MustCompile(`(?i)` + inURL + `|` + withPort).MatchString
 	isValue := regexp.MustCompile(`(?i)` + asValue).MatchString
-	return slices.ContainsFunc(slices.Concat(c.GetEnv(), c.GetCommand(), c.GetArgs()), inText) || slices.ContainsFunc(c.GetEnv(), isValue)
+	return slices.ContainsFunc(texts, inText) || slices.ContainsFunc(c.GetEnv(), isValue)
 }
