@@ -70,7 +70,8 @@ func parseACL(text string) (acl, bool) {
 	var rules acl
 	for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\n' || c == ',' }) {
 		line, _, _ = strings.Cut(line, "#")
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		rule, ok := parseACLRule(line)

@@ -106,7 +106,8 @@ func (m *measurer) isCounted(stat *unix.Stat_t) bool {
 	if !isKnown {
 		missing = uint64(stat.Nlink)
 	}
-	if m.links[id] = missing - 1; missing == 1 {
+	m.links[id] = missing - 1
+	if missing == 1 {
 		delete(m.links, id)
 	}
 	return isKnown

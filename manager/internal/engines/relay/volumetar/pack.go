@@ -142,7 +142,8 @@ func openChild(dir int, c child, stat *unix.Stat_t) (inode, error) {
 		return inode{}, err
 	}
 	file := inode{fd: fd}
-	if err = file.stat(stat); err == nil && !isOpenable(stat.Mode&unix.S_IFMT) {
+	err = file.stat(stat)
+	if err == nil && !isOpenable(stat.Mode&unix.S_IFMT) {
 		err = changedError{}
 	}
 	if err != nil {
@@ -195,7 +196,8 @@ func (p *packer) packHardLink(stat *unix.Stat_t) (bool, error) {
 		return false, changedError{}
 	}
 
-	if first.missing--; first.missing == 0 {
+	first.missing--
+	if first.missing == 0 {
 		delete(p.links, id)
 	} else {
 		p.links[id] = first

@@ -44,7 +44,8 @@ func syncVolume(root int) error {
 	// syncfs reports failed writes only since Linux 5.8. On older kernels, fsync at least reports a journal that has failed.
 	err := retry(func() error { return unix.Syncfs(root) })
 	if err == nil {
-		if err = retry(func() error { return unix.Fsync(root) }); errors.Is(err, unix.EINVAL) {
+		err = retry(func() error { return unix.Fsync(root) })
+		if errors.Is(err, unix.EINVAL) {
 			err = nil // the file system does not sync directories
 		}
 	}
@@ -190,7 +191,8 @@ func (u *unpacker) unpackData(fd int, e *entry) error {
 			}
 			offset += int64(len(data))
 
-			if unsynced += int64(len(data)); unsynced >= writebackStep {
+			unsynced += int64(len(data))
+			if unsynced >= writebackStep {
 				//nolint:errcheck // it is only a hint, and the last sync reports failures
 				unix.SyncFileRange(fd, unsyncedFrom, offset-unsyncedFrom, unix.SYNC_FILE_RANGE_WRITE)
 				unsyncedFrom, unsynced = offset, 0

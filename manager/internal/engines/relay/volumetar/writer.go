@@ -56,7 +56,8 @@ func (w *writer) commit(n int) {
 	w.buffer = w.buffer[:start+n]
 	w.tally.hash(w.buffer[start:])
 
-	if w.owed -= int64(n); w.owed == 0 {
+	w.owed -= int64(n)
+	if w.owed == 0 {
 		var zeros block
 		w.write(zeros[:w.padding])
 	}
@@ -73,7 +74,8 @@ func (w *writer) finish(root *entry) (Summary, error) {
 	w.put(w.tally.trailer())
 	w.put(headers)
 	w.put(make([]byte, 2*blockSize))
-	if w.flush(); w.err != nil {
+	w.flush()
+	if w.err != nil {
 		return Summary{}, w.err
 	}
 	return w.tally.summary(), nil
