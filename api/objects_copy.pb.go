@@ -1328,6 +1328,7 @@ func (m *LocalVolume) CopyInto(c *LocalVolume) {
 			m.Writers[i].CopyInto(&c.Writers[i])
 		}
 	}
+	c.Hold = m.Hold.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -1373,6 +1374,25 @@ func (m *LocalVolume_Writer) Copy() *LocalVolume_Writer {
 // CopyInto sets c to a deep copy of m, which must not be nil.
 func (m *LocalVolume_Writer) CopyInto(c *LocalVolume_Writer) {
 	*c = *m
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *LocalVolume_Hold) Copy() *LocalVolume_Hold {
+	if m == nil {
+		return nil
+	}
+	c := new(LocalVolume_Hold)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *LocalVolume_Hold) CopyInto(c *LocalVolume_Hold) {
+	*c = *m
+	if m.Until != nil {
+		c.Until = &types.Timestamp{Seconds: m.Until.Seconds, Nanos: m.Until.Nanos, XXX_unrecognized: bytes.Clone(m.Until.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -206,6 +206,7 @@ func (s *services) leaderTasks() []leader.Task {
 		s.handBack,
 		s.expiry,
 		&leader.Deletions{Store: m.Store},
+		controllers.Holds{Store: m.Store, Clock: m.Clock},
 		controls(&controllers.Services{
 			Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed,
 		}),

@@ -117,28 +117,11 @@ func (m *ContainerBegin) CopyInto(c *ContainerBegin) {
 		w := &ContainerBegin_Inspect{Inspect: v.Inspect}
 		w.Inspect = v.Inspect.Copy()
 		c.Operation = w
-	case *ContainerBegin_FindVolumes:
-		w := &ContainerBegin_FindVolumes{FindVolumes: v.FindVolumes}
-		w.FindVolumes = v.FindVolumes.Copy()
+	case *ContainerBegin_Volumes:
+		w := &ContainerBegin_Volumes{Volumes: v.Volumes}
+		w.Volumes = v.Volumes.Copy()
 		c.Operation = w
 	}
-	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
-}
-
-// Copy returns a deep copy of m, or nil if m is nil.
-func (m *FindVolumes) Copy() *FindVolumes {
-	if m == nil {
-		return nil
-	}
-	c := new(FindVolumes)
-	m.CopyInto(c)
-	return c
-}
-
-// CopyInto sets c to a deep copy of m, which must not be nil.
-func (m *FindVolumes) CopyInto(c *FindVolumes) {
-	*c = *m
-	c.Names = slices.Clone(m.Names)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -258,6 +241,8 @@ func (m *ContainerResponse) CopyInto(c *ContainerResponse) {
 	c.Stdout = bytes.Clone(m.Stdout)
 	c.Stderr = bytes.Clone(m.Stderr)
 	c.Exit = m.Exit.Copy()
+	c.Progress = m.Progress.Copy()
+	c.Result = m.Result.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -28,7 +28,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Containers runs commands in the containers of running tasks, and copies files to and from them. Only admins may call it.
+// Containers runs commands in the containers of running tasks, and copies files to and from them. It also reaches local volumes.
+// Only admins may call it.
 type ContainersClient interface {
 	// Open performs one operation on a container. The first request must be "begin". The manager may send notices, then
 	// sends "begun", and then the output. It may also send empty responses, which the caller must ignore.
@@ -60,7 +61,8 @@ type Containers_OpenClient = grpc.BidiStreamingClient[ContainerRequest, Containe
 // All implementations must embed UnimplementedContainersServer
 // for forward compatibility.
 //
-// Containers runs commands in the containers of running tasks, and copies files to and from them. Only admins may call it.
+// Containers runs commands in the containers of running tasks, and copies files to and from them. It also reaches local volumes.
+// Only admins may call it.
 type ContainersServer interface {
 	// Open performs one operation on a container. The first request must be "begin". The manager may send notices, then
 	// sends "begun", and then the output. It may also send empty responses, which the caller must ignore.

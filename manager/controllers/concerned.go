@@ -46,6 +46,12 @@ func concernedBy(tx store.ReadTx, c leader.Changes, patient map[string]time.Time
 					found.addTask(t)
 				}
 			}
+		case *api.LocalVolume:
+			if old, _ := change.Old.(*api.LocalVolume); o.Hold.GetID() != old.GetHold().GetID() {
+				for _, t := range find(tx, store.Tasks, store.ByNodeID(o.NodeID)) {
+					found.addTask(t)
+				}
+			}
 		case *api.Cluster:
 			old, _ := change.Old.(*api.Cluster)
 			found.all = found.all || old == nil || old.Format != o.Format || !old.Spec.Equal(&o.Spec)

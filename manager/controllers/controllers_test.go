@@ -45,7 +45,7 @@ func (w *world) run() (stop func()) {
 		defer close(done)
 		leader.Run(ctx, w.store, slog.New(slog.NewTextHandler(io.Discard, nil)),
 			&controllers.Services{Store: w.store, ClusterID: "c", Clock: time.Now}, &controllers.Scheduler{Store: w.store, ClusterID: "c", Clock: time.Now},
-			&controllers.Networks{Store: w.store, ClusterID: "c"})
+			&controllers.Networks{Store: w.store, ClusterID: "c"}, controllers.Holds{Store: w.store, Clock: time.Now})
 	}()
 	return func() { cancel(); <-done }
 }

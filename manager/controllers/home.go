@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/display"
+	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/internal/rules/copies"
 	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
@@ -77,7 +78,7 @@ func (c choice) carryOut() error {
 	if !localdata.HasHomes(&c.service.Spec) {
 		return errkind.New(errkind.Refused, "has no homes, because it is global, or keeps no data in local volumes")
 	}
-	if err := c.editConstraints(); err != nil {
+	if err := editConstraints(c.service, c.AddConstraints, c.RemoveConstraints); err != nil {
 		return err
 	}
 
@@ -101,16 +102,17 @@ func (c choice) carryOut() error {
 	return err
 }
 
-func (c choice) editConstraints() error {
-	if len(c.AddConstraints)+len(c.RemoveConstraints) == 0 {
+// editConstraints changes the constraints of a service that is not stored.
+func editConstraints(s *api.Service, add, remove []string) error {
+	if len(add)+len(remove) == 0 {
 		return nil
 	}
-	if c.service.Spec.Task.Placement == nil {
-		c.service.Spec.Task.Placement = &api.Placement{}
+	if s.Spec.Task.Placement == nil {
+		s.Spec.Task.Placement = &api.Placement{}
 	}
-	p := c.service.Spec.Task.Placement
+	p := s.Spec.Task.Placement
 
-	for _, text := range c.RemoveConstraints {
+	for _, text := range remove {
 		unwanted, _ := constraint.Parse(text) // one that is not valid matches only by its text
 		i := slices.IndexFunc(p.Constraints, func(has string) bool {
 			parsed, err := constraint.Parse(has)
@@ -121,7 +123,7 @@ func (c choice) editConstraints() error {
 		}
 		p.Constraints = slices.Delete(p.Constraints, i, i+1)
 	}
-	p.Constraints = append(p.Constraints, c.AddConstraints...)
+	p.Constraints = append(p.Constraints, add...)
 	return nil
 }
 
@@ -139,7 +141,7 @@ func (c choice) planAccept(slots []*resident) error {
 	if len(slots) == 0 {
 		return errkind.New(errkind.NotFound, "has no slot %d", c.Slot)
 	}
-	to, err := c.target()
+	to, err := c.view.engineNamed(c.Node)
 	if err != nil {
 		return err
 	}
@@ -180,19 +182,19 @@ func (c choice) waits(r *resident) bool {
 	return r.home != nil && (!takesTasks || !c.view.Matches(n, c.service.Spec.Task.Placement))
 }
 
-// target returns the node that the request names, or nil. Of several with one hostname, the ready one is meant.
-func (c choice) target() (*api.SlotHome, error) {
-	if c.Node == "" {
+// engineNamed returns the node with a hostname or an ID, or nil for "". Of several with one hostname, the ready one is meant.
+func (v *view) engineNamed(name string) (*api.SlotHome, error) {
+	if name == "" {
 		return nil, nil //nolint:nilnil // the scheduler chooses
 	}
-	named := slices.DeleteFunc(slices.Clone(c.view.Workers()), func(n *api.Node) bool {
-		return n.ID != c.Node && !strings.EqualFold(n.Description.GetHostname(), c.Node)
+	named := slices.DeleteFunc(slices.Clone(v.Workers()), func(n *api.Node) bool {
+		return n.ID != name && !strings.EqualFold(n.Description.GetHostname(), name)
 	})
 	if len(named) > 1 {
 		named = slices.DeleteFunc(named, func(n *api.Node) bool { return n.Status.State != api.NodeStatus_READY })
 	}
 	if len(named) != 1 {
-		return nil, errkind.New(errkind.NotFound, "%q is not the hostname or the whole ID of exactly one engine", c.Node)
+		return nil, errkind.New(errkind.NotFound, "%q is not the hostname or the whole ID of exactly one engine", name)
 	}
 	return copies.PlaceOf(named[0]), nil
 }
@@ -238,20 +240,29 @@ func (c choice) earlierCopies(r *resident, isSingledOut bool) (places []*api.Loc
 	return places
 }
 
-// send adds a move. It fails if the new home could not run the slot, whose task would then be stopped for nothing.
+// send adds a move.
 func (c choice) send(r *resident, to *api.SlotHome) error {
 	if to != nil {
-		why := c.view.balance.Reserve(c.service, r.slot, to.NodeID, c.tx.Now())
-		if servicelabel.IsEphemeral(c.view.Node(to.NodeID)) {
-			why = "ephemeral"
-		}
-		if why != "" {
-			return errkind.New(errkind.Refused, "task %d cannot go to node %s, which is %s", r.slot, localdata.NodeName(to), why).
-				WithHint("make that node eligible for the service, or add --constraint-rm and --constraint-add")
+		if err := checkRoom(c.view.balance, c.tx, c.service, r.slot, c.view.Node(to.NodeID), to); err != nil {
+			return err
 		}
 	}
 	c.moves = append(c.moves, move{resident: r, to: to})
 	return nil
+}
+
+// checkRoom counts a slot on a node. It fails if that could not run the slot, whose task would then be stopped for nothing. n may be nil.
+func checkRoom(b *placement.Balance, tx *store.Tx, s *api.Service, slot uint64, n *api.Node, to *api.SlotHome) error {
+	why := b.Reserve(s, slot, to.NodeID, tx.Now())
+	if servicelabel.IsEphemeral(n) {
+		why = "ephemeral"
+	}
+	if why == "" {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "task %d cannot go to node %s, which is %s", slot, localdata.NodeName(to), why).
+		On(store.Services.Noun(), s.Spec.Annotations.Name).
+		WithHint("make that node eligible for the service, or add --constraint-rm and --constraint-add")
 }
 
 func (c choice) quotedName() string { return display.ShellWord(c.service.Spec.Annotations.Name) }

@@ -107,24 +107,28 @@ func (p *passing) passes(name string) bool {
 
 	// The machine may have had that copy as another node. A hostname cannot prove that it has the data, but is reason enough to ask.
 	isOther := func(v *api.LocalVolume) bool {
-		return v.NodeID == p.to.NodeID || (v.NodeID != p.FromNodeID && v.Earlier && strings.EqualFold(v.Hostname, p.to.Hostname))
+		isUsedThere := v.NodeID == p.to.NodeID && copies.IsUsed(v)
+		return isUsedThere || (v.NodeID != p.FromNodeID && v.Earlier && strings.EqualFold(v.Hostname, p.to.Hostname))
 	}
-	return slices.Contains(p.Volumes, name) && !slices.ContainsFunc(copies.Named(p.tx, name), isOther)
+	isIncomplete := copies.Get(p.tx, p.FromNodeID, name).GetIncomplete()
+	return slices.Contains(p.Volumes, name) && !isIncomplete && !slices.ContainsFunc(copies.Named(p.tx, name), isOther)
 }
 
-// passEarlier lets a machine that has joined again take its earlier copies along. What it has just inherited is no such copy.
+// passEarlier lets a machine that has joined again take its earlier and incomplete copies along. What it has just inherited is no such copy.
 func (p *passing) passEarlier() error {
 	if p.All || p.to == nil || store.Nodes.Get(p.tx, p.FromNodeID).GetStatus().State == api.NodeStatus_READY {
 		return nil
 	}
 
 	records := slices.DeleteFunc(copies.On(p.tx, p.FromNodeID), func(v *api.LocalVolume) bool {
-		return !v.Earlier || !strings.EqualFold(v.Hostname, p.to.Hostname)
+		return !isMarked(v) || !strings.EqualFold(v.Hostname, p.to.Hostname)
 	})
 	for _, v := range records[:min(len(records), 2*maxPassed)] {
 		_, err := store.LocalVolumes.Delete(p.tx, v.ID)
-		if err == nil && copies.Get(p.tx, p.to.NodeID, v.Annotations.Name) == nil {
-			err = copies.Edit(p.tx, p.to, v.Annotations.Name, func(next *api.LocalVolume) { next.Earlier, next.Writers = true, v.Writers })
+		if err == nil && !copies.IsUsed(copies.Get(p.tx, p.to.NodeID, v.Annotations.Name)) {
+			err = copies.Edit(p.tx, p.to, v.Annotations.Name, func(next *api.LocalVolume) {
+				next.Earlier, next.Incomplete, next.Writers, next.Image = v.Earlier, v.Incomplete, v.Writers, v.Image
+			})
 		}
 		if err != nil {
 			return err
@@ -132,6 +136,8 @@ func (p *passing) passEarlier() error {
 	}
 	return nil
 }
+
+func isMarked(v *api.LocalVolume) bool { return v.Earlier || v.Incomplete }
 
 // checkStopped fails if a slot still writes at its old home, so that no copy of its data can be complete.
 func (p *passing) checkStopped(r *resident) error {
@@ -149,7 +155,7 @@ func (p *passing) checkStopped(r *resident) error {
 func (p *passing) passUnused(records []*api.LocalVolume) error {
 	records = slices.DeleteFunc(records, func(v *api.LocalVolume) bool {
 		isForgottenByName := p.to == nil && !p.All
-		return !p.passes(v.Annotations.Name) || v.Earlier && !isForgottenByName
+		return !p.passes(v.Annotations.Name) || (v.Earlier && !isForgottenByName) || (v.Incomplete && p.to != nil)
 	})
 
 	passed := 0

@@ -190,6 +190,9 @@ func (r *relocation) writeRecords(m move) error {
 			continue
 		}
 
+		if err := copies.CheckComplete(copies.Get(r.tx, m.to.NodeID, u.Name)); err != nil {
+			return errkind.Naming(err, "volume", u.Name)
+		}
 		if copies.Get(r.tx, m.to.NodeID, u.Name).GetEarlier() && !r.goesBack {
 			return errkind.New(errkind.Refused, "node %s has an earlier copy of the volume %s", localdata.NodeName(m.to), u.Name).
 				WithHint("to use what is in that volume now: ctl service home --back --node %s %s", m.to.NodeID,

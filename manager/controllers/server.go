@@ -13,10 +13,11 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Server implements holdfast.PlacementServer and holdfast.HomesServer.
+// Server implements holdfast.PlacementServer, holdfast.HomesServer and holdfast.CopiesServer.
 type Server struct {
 	holdfast.UnimplementedPlacementServer
 	holdfast.UnimplementedHomesServer
+	holdfast.UnimplementedCopiesServer
 	Store interface {
 		Update(ctx context.Context, fn func(*store.Tx) error) (store.Result, error)
 	}

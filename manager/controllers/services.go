@@ -50,6 +50,7 @@ func (*Services) Name() string { return "run services" }
 func (*Services) Kinds() []holdfast.Kind {
 	return []holdfast.Kind{
 		holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, holdfast.Kind_KIND_CLUSTER, holdfast.Kind_KIND_VOLUME,
+		holdfast.Kind_KIND_LOCAL_VOLUME,
 	}
 }
 

@@ -61,6 +61,7 @@ func fileNames() []string {
 		"holdfast/api/holdfast/logs.proto",
 		"holdfast/api/holdfast/objects.proto",
 		"holdfast/api/holdfast/placement.proto",
+		"holdfast/api/holdfast/local_volumes.proto",
 		"holdfast/api/holdfast/plugins.proto",
 		"holdfast/api/holdfast/expiry.proto",
 		"holdfast/api/holdfast/support.proto",

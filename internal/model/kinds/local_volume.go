@@ -10,6 +10,9 @@ import (
 	"holdfast/internal/encoding/clusterformat"
 )
 
+// FieldCopying has the value "true" while a local volume is being copied.
+const FieldCopying = "copying"
+
 func localVolume() Description[*api.LocalVolume] {
 	return Description[*api.LocalVolume]{
 		Since:    clusterformat.LocalVolumes,
@@ -18,6 +21,7 @@ func localVolume() Description[*api.LocalVolume] {
 		Fields: []Field[*api.LocalVolume]{
 			{Name: "node", Values: func(v *api.LocalVolume) []string { return one(v.NodeID) }},
 			{Name: "writer", Values: writingServices},
+			{Name: FieldCopying, Values: whileHeld},
 		},
 		State: stateOfCopy,
 		Columns: []Column[*api.LocalVolume]{
@@ -33,10 +37,20 @@ func localVolume() Description[*api.LocalVolume] {
 func NodeOfCopy(v *api.LocalVolume) string { return cmp.Or(v.Hostname, v.NodeID) }
 
 func stateOfCopy(v *api.LocalVolume) string {
-	if v.Earlier {
+	switch {
+	case v.Incomplete:
+		return "incomplete"
+	case v.Earlier:
 		return "earlier"
 	}
 	return "current"
+}
+
+func whileHeld(v *api.LocalVolume) []string {
+	if v.Hold == nil {
+		return nil
+	}
+	return one("true")
 }
 
 func writingServices(v *api.LocalVolume) []string {

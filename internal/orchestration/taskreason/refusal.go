@@ -18,6 +18,7 @@ const (
 	VolumeGroup     = "VOLUME_GROUP"
 	Failing         = "FAILING"
 	EarlierCopy     = "EARLIER_COPY"     // the argument is the volume's name
+	IncompleteCopy  = "INCOMPLETE_COPY"  // the argument is the volume's name
 	OtherSlot       = "OTHER_SLOT"       // the argument is the volume's name
 	Plugin          = "PLUGIN"           // the argument is the type and the name, such as "log fluentd"
 	OldEngine       = "OLD_ENGINE"       // the argument is the version that is needed and the setting, such as "25 no-new-privileges"
@@ -63,6 +64,8 @@ func wordsWithArgument(code, argument string) string {
 		return "excluded by the constraint " + argument
 	case EarlierCopy:
 		return "holding an earlier copy of the volume " + argument
+	case IncompleteCopy:
+		return "holding an incomplete copy of the volume " + argument
 	case OtherSlot:
 		return "holding the volume " + argument + " of another slot"
 	case Plugin:

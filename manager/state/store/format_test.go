@@ -101,7 +101,7 @@ func TestIndexesOfFormat(t *testing.T) {
 		"task: name service node service-slot service-state state desired-state network secret config volume held endpoint; " +
 		"network: name stack held ingress; cluster: name; " +
 		"secret: name stack; resource: name kind expires session owner deleting; extension: name; config: name stack; " +
-		"volume: name group driver; release: name stack; swarm: name; local-volume: name node writer; "
+		"volume: name group driver; release: name stack; swarm: name; local-volume: name node writer copying; "
 	got := ""
 	for _, table := range store.Tables() {
 		got += table.Noun() + ":"

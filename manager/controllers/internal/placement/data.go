@@ -27,6 +27,10 @@ func (p *planner) toData(g *group) lane {
 
 	switch {
 	case found.Home != nil:
+		if why := p.copies.Unfinished(s, t, found.Home.NodeID); why != "" {
+			p.promise(g, claim{})
+			return p.explain(g, wait{Status: taskreason.WaitingForData(why)})
+		}
 		if why := copies.Twin(p.view.tx, s, t, found.Home.NodeID); why != "" {
 			p.promise(g, claim{})
 			return p.explain(g, wait{Status: taskreason.WaitingForNode(why)})

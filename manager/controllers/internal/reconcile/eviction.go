@@ -28,6 +28,8 @@ func (e *evictions) reason(t *draft) string {
 		return "its volume is drained"
 	case e.violatesConstraints(t):
 		return "its node no longer meets the constraints"
+	case e.yields(t):
+		return "its volume is being copied"
 	}
 	return ""
 }
@@ -55,7 +57,12 @@ func (e *evictions) endsForGood(t *draft) bool {
 	hasHadItsRun := e.rollout.runsOnce(t) && t.mayHaveStarted()
 	// Only ctl's drain moves such a task, because that promises to stop nothing that has no successor.
 	drainMovesIt := isDrained(t.node) && t.node.Spec.Drain != nil && !t.node.Spec.Drain.Evict
-	return hasHadItsRun && !drainMovesIt && !e.spec.isGlobal()
+	return hasHadItsRun && !drainMovesIt && !e.yields(t) && !e.spec.isGlobal()
+}
+
+// yields reports whether a task stops only while its volume is copied. The start gate keeps its successor waiting for that long.
+func (e *evictions) yields(t *draft) bool {
+	return !e.spec.isJob() && t.mayRun() && e.cluster.MustYield(t.Task)
 }
 
 // violatesConstraints reports whether a task's node has changed, so that it no longer fits. That is no rolling update, and must not be able

@@ -60,6 +60,8 @@ func (f *fixture) Unsupported(*api.Service) string { return f.unsupported }
 
 func (*fixture) Rival(*api.Task) string { return "" }
 
+func (*fixture) MustYield(*api.Task) bool { return false }
+
 func (*fixture) IsVolumeDrained(string) bool { return false }
 
 func (f *fixture) IsAwaitedAsComplete(*api.Service) bool { return f.isAwaited }

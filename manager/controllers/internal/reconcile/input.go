@@ -42,6 +42,8 @@ type Cluster interface {
 	IsVolumeDrained(id string) bool
 	// Rival returns why an assigned task must leave one of its mounts to a task of another service for now, or "".
 	Rival(t *api.Task) string
+	// MustYield reports whether a task that may run has to stop, because a volume that it writes to is being copied.
+	MustYield(t *api.Task) bool
 	// IsAwaitedAsComplete reports whether another service waits for the completion of a service.
 	IsAwaitedAsComplete(s *api.Service) bool
 	// CanStillRun reports whether the secrets, configs and networks of an earlier spec still exist, and no other service has its ports.

@@ -3,6 +3,7 @@
 //	found := copies.NewFinder(tx).Find(service, t, home, allows) // where a task has to go
 //	err := copies.Record(tx, service, t)                         // when it is assigned
 //	why := copies.NewGuard(tx).Rival(t)                          // before it is told to run
+//	err = copies.Apply(tx, change)                               // the steps of saving, loading and removing a volume
 //
 // The records are objects of the kind LocalVolume. A cluster whose format lacks that kind has none, and knows only the homes of its slots.
 package copies
@@ -125,6 +126,11 @@ func HasWriter(v *api.LocalVolume, w api.LocalVolume_Writer) bool {
 	return slices.ContainsFunc(v.GetWriters(), func(other api.LocalVolume_Writer) bool { return other.Equal(&w) })
 }
 
+// IsUsed reports whether a record says more than that an engine has listed the volume. v may be nil.
+func IsUsed(v *api.LocalVolume) bool {
+	return v != nil && (!v.OnlyListed || len(v.Writers) > 0 || v.Earlier || v.Incomplete)
+}
+
 // AddWriter lets a record name a slot.
 func AddWriter(v *api.LocalVolume, w api.LocalVolume_Writer) {
 	if !HasWriter(v, w) {
@@ -148,6 +154,7 @@ func Record(tx *store.Tx, s *api.Service, t *api.Task) error {
 			if u.Writes {
 				AddWriter(v, WriterOf(s, t.Slot))
 			}
+			v.Image, v.OnlyListed = t.Spec.GetContainer().GetImage(), false
 		})
 		if err != nil {
 			return err

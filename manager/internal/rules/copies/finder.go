@@ -76,6 +76,17 @@ func (f *Finder) Find(s *api.Service, t *api.Task, home *api.SlotHome, allows fu
 	return Found{Avoid: q.nodesToAvoid()}
 }
 
+// Unfinished returns why a task must not be assigned to a node that has an incomplete copy of its data, or "". Already when an engine
+// prepares a container, it copies files of the image into a volume that is empty.
+func (f *Finder) Unfinished(s *api.Service, t *api.Task, nodeID string) string {
+	for _, u := range UsesOf(s, t) {
+		if v := Get(f.tx, nodeID, u.Name); v.GetIncomplete() {
+			return Obstacle(v, u.Writes)
+		}
+	}
+	return ""
+}
+
 // Note counts a node as the home of a task's slot, and as having its volumes.
 func (f *Finder) Note(s *api.Service, t *api.Task, home *api.SlotHome) {
 	if known := f.homes[s.ID]; known != nil || t.SlotState.GetHome() != home.NodeID {
@@ -164,6 +175,10 @@ func (q search) candidates() (all []*api.LocalVolume) {
 		current := slices.DeleteFunc(slices.Clone(q.named(u.Name)), func(v *api.LocalVolume) bool {
 			return v.Earlier || servicelabel.IsEphemeral(q.nodes(v.NodeID))
 		})
+		// An incomplete copy is worth waiting for only if there is no other.
+		if slices.ContainsFunc(current, func(v *api.LocalVolume) bool { return !v.Incomplete }) {
+			current = slices.DeleteFunc(current, (*api.LocalVolume).GetIncomplete)
+		}
 		if slices.ContainsFunc(current, isWritten) {
 			current = slices.DeleteFunc(current, func(v *api.LocalVolume) bool { return !isWritten(v) })
 		}
@@ -247,12 +262,15 @@ func (q search) homesOfOthers() map[string]bool {
 	return taken
 }
 
-// nodesToAvoid returns where the slot would not start afresh: on an earlier copy, or, if it had a copy to itself, on that of another slot.
+// nodesToAvoid returns where the slot would not start afresh: on a marked copy, or, if it had a copy to itself, on that of another slot.
 func (q search) nodesToAvoid() map[string]*api.NodeRefusal {
 	avoid := map[string]*api.NodeRefusal{}
 	for _, u := range q.uses {
 		wasAlone := false
 		for _, v := range q.named(u.Name) {
+			if v.Incomplete {
+				avoid[v.NodeID] = &api.NodeRefusal{Code: taskreason.IncompleteCopy, Argument: u.Name}
+			}
 			if v.Earlier {
 				avoid[v.NodeID] = &api.NodeRefusal{Code: taskreason.EarlierCopy, Argument: u.Name}
 				wasAlone = wasAlone || (HasWriter(v, q.writer) && !slices.ContainsFunc(v.Writers, q.isOtherSlot))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
@@ -14,17 +15,21 @@ import (
 )
 
 // Guard keeps a task from starting on what a task of another service has to itself. That is a one-off command, a task of a removed
-// service that is still stopping, or one that a restore has made the managers forget. Within one slot, the reconciler sees to it.
+// service that is still stopping, or one that a restore has made the managers forget. Within one slot, the reconciler sees to it. A guard
+// also keeps tasks from a volume that is being copied, or is incomplete.
 //
 // Whoever tells an assigned task to run, or assigns one that may run, must ask a guard of the same transaction.
 type Guard struct {
 	tx       store.ReadTx
 	owners   map[string][]*api.Task // the tasks that may have something to themselves, by node; "" has those of all nodes
 	admitted []*api.Task            // the one-off commands that Admit has let start
+	hasHolds func() bool            // spares most passes the search for records
 }
 
 // NewGuard returns a guard for a view. It reads nothing until it is asked about a task with mounts.
-func NewGuard(tx store.ReadTx) *Guard { return &Guard{tx: tx, owners: map[string][]*api.Task{}} }
+func NewGuard(tx store.ReadTx) *Guard {
+	return &Guard{tx: tx, owners: map[string][]*api.Task{}, hasHolds: sync.OnceValue(func() bool { return len(Held(tx)) > 0 })}
+}
 
 // Admit is Rival for a task that starts in this transaction if the result is "".
 func (g *Guard) Admit(t *api.Task) (why string) {
@@ -44,6 +49,9 @@ func (g *Guard) Rival(t *api.Task) string {
 		if task.IsLocalVolume(m) && !m.Readonly && store.Nodes.Get(g.tx, t.NodeID).GetStatus().Unheard {
 			return fmt.Sprintf("the cluster was restored, and the node may still be stopping a container that writes to %s", g.sourceOf(m, t))
 		}
+		if why := Obstacle(g.recordOf(m, t), !m.Readonly); why != "" {
+			return why
+		}
 		for _, other := range g.suspects(t, m) {
 			if why := g.conflict(t, m, other); why != "" {
 				return why
@@ -51,6 +59,30 @@ func (g *Guard) Rival(t *api.Task) string {
 		}
 	}
 	return ""
+}
+
+// MustYield reports whether a task writes to a volume whose hold stops its writers.
+func (g *Guard) MustYield(t *api.Task) bool {
+	return slices.ContainsFunc(t.Spec.GetContainer().GetMounts(), func(m *api.Mount) bool {
+		return task.IsLocalVolume(m) && !m.Readonly && g.hasHolds() && g.recordOf(m, t).GetHold().GetStops()
+	})
+}
+
+// Mounting returns the tasks on a node that may have a running container with a volume.
+func (g *Guard) Mounting(nodeID, name string, onlyWriters bool) []*api.Task {
+	return slices.DeleteFunc(g.running(store.ByNodeID(nodeID)), func(t *api.Task) bool {
+		return !slices.ContainsFunc(t.Spec.GetContainer().GetMounts(), func(m *api.Mount) bool {
+			return m.GetType() == api.Mount_VOLUME && g.sourceOf(m, t) == name && (!onlyWriters || !m.Readonly)
+		})
+	})
+}
+
+// recordOf returns the record of a mount of an assigned task, or nil.
+func (g *Guard) recordOf(m *api.Mount, t *api.Task) *api.LocalVolume {
+	if m.Type != api.Mount_VOLUME {
+		return nil
+	}
+	return Get(g.tx, t.NodeID, g.sourceOf(m, t))
 }
 
 // suspects returns the tasks that may keep a task from a mount.
