@@ -1,27 +1,49 @@
 package manager
 
 import (
+	"context"
 	"strings"
 
 	"google.golang.org/grpc"
 
+	"holdfast/api/holdfast"
+	"holdfast/manager/controllers"
 	"holdfast/manager/internal/engines/containerapi"
+	"holdfast/manager/internal/engines/localvolumes"
 	"holdfast/manager/internal/engines/relay"
 	"holdfast/manager/internal/engines/relay/embedded"
 	"holdfast/manager/metrics"
 )
 
-// containers returns the server for exec, cp, top and stats.
-func (m *Manager) containers(s *services) *containerapi.Server {
+// serveContainers makes the servers for exec, cp, top and stats, and for local volumes.
+func (m *Manager) serveContainers(s *services) {
 	member, sessions := m.member, s.workers.Dispatcher
-	return containerapi.New(containerapi.Config{
+	s.relays = relay.NewPool(relay.Config{
+		Door: &m.relays, Assign: sessions.Assign, Root: member.Store.Root, ClusterID: member.ClusterID, Addr: member.Addr,
+		HostOf: func(ctx context.Context, nodeID string) (holdfast.RelaysClient, error) {
+			return s.exec.HostOf(ctx, nodeID)
+		},
+		Program: embedded.Program, Count: m.metrics.Relays, Full: m.metrics.Counter(metrics.Relays),
+	})
+	volumes := localvolumes.New(localvolumes.Config{
+		Root: member.Store.Root, Read: member.Reader().Read, Relays: s.relays, Change: s.changeCopies,
+	})
+	s.exec = containerapi.New(containerapi.Config{
 		Root: member.Store.Root, Read: member.Reader().Read, ClusterID: member.ClusterID, NodeID: member.NodeID, Follows: s.mode.follows,
 		HasSession: sessions.HasSession, LocalEngine: strings.TrimPrefix(m.cfg.Docker.Engine, "unix://"),
 		Connect: func(addr string) (grpc.ClientConnInterface, error) { return member.Proxy.ConnTo(addr) },
 		Audit:   m.audit.Record, Full: m.metrics.Counter(metrics.ContainerStreams), Carried: m.metrics.Carried,
-		Relays: relay.NewPool(relay.Config{
-			Door: &m.relays, Assign: sessions.Assign, Root: member.Store.Root, ClusterID: member.ClusterID, Addr: member.Addr,
-			Program: embedded.Program, Count: m.metrics.Relays, Full: m.metrics.Counter(metrics.Relays),
-		}),
+		Relays: s.relays, Volumes: volumes.Serve,
 	})
+}
+
+// changeCopies has the leader change the records of local volumes.
+func (s *services) changeCopies(ctx context.Context, c *holdfast.CopiesChange) (*holdfast.MovePlan, error) {
+	if s.calls.Leads() {
+		ctx, cancel := s.member.Node.WithLeader(ctx)
+		defer cancel()
+		return (&controllers.Server{Store: s.mode.writes}).ChangeCopies(ctx, c)
+	}
+	plan := &holdfast.MovePlan{}
+	return plan, s.member.Proxy.Call(ctx, holdfast.Copies_ChangeCopies_FullMethodName, c, plan)
 }

@@ -30,6 +30,7 @@ import (
 	"holdfast/manager/internal/docker/storedlist"
 	"holdfast/manager/internal/engines/containerapi"
 	"holdfast/manager/internal/engines/plugins"
+	"holdfast/manager/internal/engines/relay"
 	"holdfast/manager/internal/engines/workers"
 	"holdfast/manager/internal/expiry"
 	"holdfast/manager/internal/member/identity"
@@ -63,6 +64,7 @@ type services struct {
 	stacks  *stackapi.Server
 	expiry  *expiry.Server
 	exec    *containerapi.Server
+	relays  *relay.Pool
 	plugins *plugins.Dialer
 	watches *watchapi.Server
 	files   *descriptors.Files
@@ -96,7 +98,7 @@ func (m *Manager) serve(s *services) (err error) {
 	}
 	s.stacks = stackapi.New(stackapi.Config{Store: s.mode.writes, Reader: member.Reader(), Files: s.files, Key: key})
 	s.expiry = expiry.New(member.Store)
-	s.exec = m.containers(s)
+	m.serveContainers(s)
 	s.watches = watchapi.New(watchapi.Config{
 		Store: member.Store, Reader: member.Reader(), Full: m.metrics.Counter(metrics.Watchers), HasLeader: member.HasLeader,
 		Refused: func(ctx context.Context, err error) { s.calls.Refused(ctx, holdfast.Watch_Watch_FullMethodName, err) },
@@ -131,6 +133,8 @@ func (m *Manager) serve(s *services) (err error) {
 	holdfast.RegisterRaftServer(batches.Registrar(m.servers.Remote), transport.NewServer(member.Transport))
 	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
 	holdfast.RegisterSessionsServer(requests.Registrar(m.servers.Remote), s.exec)
+	holdfast.RegisterRelaysServer(requests.Registrar(m.servers.Remote), relay.Host{Pool: s.relays})
+	holdfast.RegisterCopiesServer(requests.Registrar(m.servers.Remote), &controllers.Server{Store: s.mode.writes})
 	holdfast.RegisterPluginsServer(requests.Registrar(m.servers.Remote), &plugins.Server{Dialer: s.plugins})
 	api.RegisterRaftServer(requests.Registrar(m.servers.Remote), s.feeder)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)

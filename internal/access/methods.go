@@ -42,6 +42,8 @@ func Methods() map[string]call.Method {
 		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Reading, call.Operators},
 		{"holdfast.v1.Containers", "Open", call.Local, call.Admins}, // the service writes the audit log itself, with the command
 		{"holdfast.v1.Sessions", "GetSession", call.Local, call.Managers},
+		{"holdfast.v1.Relays", "HostRelay", call.Local, call.Managers},
+		{"holdfast.v1.Copies", "ChangeCopies", call.LeaderOnly, call.Managers}, // the audit log has the operation that it is a step of
 		{"holdfast.v1.Plugins", "Dial", call.Local, call.Managers},
 		{"holdfast.v1.Workers", "LeavePort", call.Local, call.Managers},
 

@@ -39,6 +39,8 @@ const askTimeout = 2 * time.Second
 type Stream struct {
 	// PathStat is the JSON that describes the file of a stat or copy_from operation.
 	PathStat []byte
+	// Observe, if set, gets the notices, the progress and the results that arrive during Wait.
+	Observe func(*holdfast.ContainerResponse)
 
 	raw     holdfast.Containers_OpenClient
 	explain func(error) error // describes an error of raw
@@ -80,6 +82,9 @@ func (s *Stream) Wait(stdout, stderr io.Writer) (exit *holdfast.ContainerExit, _
 		}
 		if err := errors.Join(write(stdout, response.Stdout), write(stderr, response.Stderr)); err != nil {
 			return nil, err
+		}
+		if s.Observe != nil {
+			s.Observe(response)
 		}
 		if response.Exit != nil {
 			exit = response.Exit
@@ -207,11 +212,13 @@ func isLost(err error) bool {
 	return isGRPC && s.Code() == codes.Unavailable
 }
 
+// HintLost is the hint of the error that Lost makes.
+const HintLost = "a command that had started may still be running in the container"
+
 // Lost replaces gRPC's text for a broken connection to a manager. It returns the errors that a manager has sent unchanged.
 func Lost(err error, manager string) error {
 	if isLost(err) {
-		return errkind.New(errkind.UnknownOutcome, "the connection to %s was lost", manager).
-			WithHint("a command that had started may still be running in the container")
+		return errkind.New(errkind.UnknownOutcome, "the connection to %s was lost", manager).WithHint(HintLost)
 	}
 	return errkind.FromStatus(err)
 }

@@ -19,8 +19,10 @@ type entry struct {
 	invalid error // why the caller's message is not accepted
 
 	begin *holdfast.ContainerBegin
-	task  *api.Task
-	node  string // the name of the task's node
+	task  *api.Task // nil for an operation on volumes
+	node  string    // the name of the task's node
+
+	subject []slog.Attr // describes an operation on volumes
 
 	phase   string
 	started time.Time
@@ -30,7 +32,7 @@ type entry struct {
 }
 
 func (s *Server) newEntry(ctx context.Context, b *holdfast.ContainerBegin, t *api.Task) *entry {
-	e := &entry{record: s.cfg.Audit, begin: b, task: t, node: nodeName(s.cfg.Root(), t.NodeID), started: time.Now()}
+	e := &entry{record: s.cfg.Audit, begin: b, task: t, node: nodeName(s.cfg.Root(), t.GetNodeID()), started: time.Now()}
 	e.secret = func(id string) *api.Secret { return store.Secrets.Get(s.cfg.Root(), id) }
 	e.event = call.Event{Caller: call.CallerFrom(ctx), Method: holdfast.Containers_Open_FullMethodName, Container: e}
 	if message, err := call.MessageOf(ctx); err != nil {
@@ -57,11 +59,15 @@ func (e *entry) end(err error) {
 
 // LogValue implements slog.LogValuer.
 func (e *entry) LogValue() slog.Value {
-	attrs := []slog.Attr{slog.String("phase", e.phase), slog.String("task", kinds.Task().Name(e.task)), slog.String("node", e.node)}
+	attrs := append([]slog.Attr{slog.String("phase", e.phase)}, e.subject...)
+	if e.task != nil {
+		attrs = append(attrs, slog.String("task", kinds.Task().Name(e.task)), slog.String("node", e.node))
+	}
 	add := func(operation string, more ...slog.Attr) {
 		attrs = append(append(attrs, slog.String("operation", operation)), more...)
 	}
 	switch b := e.begin; {
+	case b.GetVolumes() != nil:
 	case b.GetExec() != nil:
 		add("exec", slog.Any("command", b.GetExec().Command), slog.String("user", b.GetExec().User))
 	case b.GetStat() != nil:
@@ -74,8 +80,6 @@ func (e *entry) LogValue() slog.Value {
 		add("top")
 	case b.GetStats() != nil:
 		add("stats")
-	case b.GetFindVolumes() != nil:
-		add("find volumes")
 	default:
 		add("inspect")
 	}

@@ -63,8 +63,6 @@ func (e engine) perform(ctx context.Context, peer *stream, call *entry) (err err
 	case b.GetStats() != nil:
 		o := b.GetStats()
 		err = get("stats", url.Values{"stream": {strconv.FormatBool(o.Stream)}, "one-shot": {strconv.FormatBool(o.OneShot)}})
-	case b.GetFindVolumes() != nil:
-		return errkind.Naming(e.findVolumes(ctx, b.GetFindVolumes().Names, peer), store.Nodes.Noun(), call.node)
 	default:
 		err = e.inspect(ctx, call, peer)
 	}

@@ -30,10 +30,9 @@ func checkBegin(b *holdfast.ContainerBegin) error {
 	switch {
 	case b.GetOperation() == nil:
 		return errkind.Field("begin", "the first request must select an operation")
+	case b.GetVolumes() != nil: // it names no container
 	case (b.TaskID == "") == (b.Container == ""):
 		return errkind.Field("begin", "set either task_id or container")
-	case len(b.GetFindVolumes().GetNames()) > maxVolumeNames:
-		return errkind.Field("begin.find_volumes.names", "has more than %d names", maxVolumeNames)
 	case b.GetExec() != nil && len(b.GetExec().Command) == 0:
 		return errcode.Empty.At("begin.exec.command")
 	}
@@ -58,17 +57,11 @@ func (s *Server) find(ctx context.Context, b *holdfast.ContainerBegin) (*api.Tas
 	if t == nil {
 		return nil, errcode.NotFound.New().On(store.Tasks.Noun(), b.TaskID)
 	}
-	if asked := b.GetFindVolumes(); asked != nil {
-		return onNode(tx, t, asked.NodeID)
-	}
 	return t, nil
 }
 
 // checkContainer fails unless a task has a container that can serve an operation.
 func checkContainer(t *api.Task, b *holdfast.ContainerBegin) error {
-	if b.GetFindVolumes() != nil { // it needs none
-		return nil
-	}
 	refuse := func(format string, args ...any) error {
 		return errkind.New(errkind.Refused, format, args...).On(store.Tasks.Noun(), kinds.Task().Name(t))
 	}

@@ -50,6 +50,19 @@ func (s *Server) locate(ctx context.Context, nodeID string) (*api.Node, error) {
 		WithHint("check the node and the managers: ctl node ls")
 }
 
+// HostOf is relay.Config.HostOf.
+func (s *Server) HostOf(ctx context.Context, nodeID string) (holdfast.RelaysClient, error) {
+	manager, err := s.locate(ctx, nodeID)
+	if manager == nil {
+		return nil, err
+	}
+	conn, err := s.cfg.Connect(manager.ManagerStatus.Addr)
+	if err != nil {
+		return nil, err
+	}
+	return holdfast.NewRelaysClient(conn), nil
+}
+
 // askManagers asks all other managers at once, and returns the first that has the session of a node's engine, or nil.
 func (s *Server) askManagers(ctx context.Context, tx store.ReadTx, nodeID string) (*api.Node, error) {
 	managers, err := store.Nodes.FindAll(tx, store.ByField("role", display.Word(api.NodeRole_MANAGER)))

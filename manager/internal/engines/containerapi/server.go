@@ -46,9 +46,11 @@ type Config struct {
 	Connect     func(addr string) (grpc.ClientConnInterface, error)
 	Relays      *relay.Pool
 	LocalEngine string // the socket of the engine on this manager's machine, whose containers need no relay
-	Audit       func(call.Event)
-	Full        func() // called when a call is refused because there are too many
-	Carried     func(direction string, bytes int)
+	// Volumes carries out an operation on local volumes that was allowed.
+	Volumes func(context.Context, *holdfast.VolumeOperation, Caller) error
+	Audit   func(call.Event)
+	Full    func() // called when a call is refused because there are too many
+	Carried func(direction string, bytes int)
 }
 
 // Server implements holdfast.ContainersServer and holdfast.SessionsServer.
@@ -90,6 +92,9 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 	if err := checkBegin(first.Begin); err != nil {
 		return err
 	}
+	if first.Begin.GetVolumes() != nil {
+		return s.onVolumes(ctx, peer, first.Begin)
+	}
 	t, err := s.find(ctx, first.Begin)
 	if err != nil {
 		return err
@@ -109,7 +114,7 @@ func (s *Server) Open(raw holdfast.Containers_OpenServer) error {
 
 // route serves a call here, or passes it to the manager that can.
 func (s *Server) route(ctx context.Context, peer *stream, e *entry) error {
-	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && e.begin.GetFindVolumes() == nil && local.runsTask(ctx, e.task.ID) {
+	if local := (engine{s.local, containerOf(e.task)}); s.local != nil && local.runsTask(ctx, e.task.ID) {
 		return e.during(func() error { return local.perform(ctx, peer, e) })
 	}
 	manager, err := s.locate(ctx, e.task.NodeID)
@@ -148,7 +153,7 @@ func (s *Server) checkAllowed() error {
 	case clusterstate.IsHandedBack(c):
 		return clusterstate.ErrHandedBack()
 	case c.GetSpec().DisableExec:
-		return errkind.New(errkind.NotAllowed, "exec, cp, top and stats are turned off in this cluster").
+		return errkind.New(errkind.NotAllowed, "exec, cp, top, stats and the commands for local volumes are turned off in this cluster").
 			WithHint("to turn them on: ctl cluster update --exec")
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package relay connects a manager to the Docker Engines that have a session with it.
+// Package relay connects a manager to the Docker Engines of the cluster.
 //
 // An engine offers its manager no access to its API. But it runs whatever it is assigned, and a task can mount the engine's socket. So the
 // manager assigns the node a relay: a static program that is delivered as a config, in an image that the node already has. The relay dials
@@ -9,23 +9,20 @@
 //	defer release()
 //	reply, err := r.RoundTrip(request)
 //
-// One relay serves all callers of a node. It ends when it has been unused for a while, and when the engine's session ends.
+// One relay serves all callers of a node. It ends when it has been unused for a while, and when the engine's session ends. Each copy
+// of a volume has a relay of its own: see Pool.Mount.
 package relay
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"maps"
 	"net"
-	"net/http"
-	"net/url"
-	"regexp"
 	"sync"
 	"time"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/state/store"
@@ -44,8 +41,10 @@ type Assign func(nodeID string, u dispatcher.Unstored) (*dispatcher.Guest, error
 
 // Config configures a Pool. All fields are required.
 type Config struct {
-	Door      *Door
-	Assign    Assign
+	Door   *Door
+	Assign Assign
+	// HostOf returns the other manager that has the session of a node's engine, or nil if this one has it.
+	HostOf    func(ctx context.Context, nodeID string) (holdfast.RelaysClient, error)
 	Root      func() store.ReadTx
 	ClusterID string
 	Addr      func() string                             // returns this manager's advertised HOST:PORT
@@ -166,16 +165,20 @@ func (p *Pool) run(r *Relay, target *api.Task) error {
 	if err != nil {
 		return err
 	}
-	go p.learnImage(r, target)
+	go p.learnImage(r, target.NodeID)
 	if known := p.takeImage(target.NodeID); known != "" {
 		withKnown := l
 		withKnown.image = image{reference: known}
 		// The image may have been removed from the node since it was found.
-		if err := r.run(p.cfg.Door, p.cfg.Assign, withKnown); !isNotStarted(err) {
+		if err := r.run(p.cfg.Door, p.assign, withKnown); !isNotStarted(err) {
 			return err
 		}
 	}
-	return r.run(p.cfg.Door, p.cfg.Assign, l)
+	if l.image.reference == "" {
+		return errkind.New(errkind.Refused, "has no image in which the relay could run").
+			WithHint("add --image with any image that the node has, or can pull")
+	}
+	return r.run(p.cfg.Door, p.assign, l)
 }
 
 func isNotStarted(err error) bool {
@@ -186,17 +189,9 @@ func isNotStarted(err error) bool {
 // prepare returns the launch of a relay, without its ticket.
 func (p *Pool) prepare(ctx context.Context, target *api.Task) (l launch, err error) {
 	tx := p.cfg.Root()
-	l.root = store.Clusters.Get(tx, p.cfg.ClusterID).GetRootCA().CACert
 	l.node = store.Nodes.Get(tx, target.NodeID)
 	if l.node == nil {
 		return l, errkind.New(errkind.NotFound, "was removed")
-	}
-	architecture, err := architectureOf(l.node)
-	if err != nil {
-		return l, err
-	}
-	if l.program, err = p.cfg.Program(architecture); err != nil {
-		return l, err
 	}
 	if l.image, err = borrowedImage(tx, target); err != nil {
 		return l, err
@@ -229,30 +224,20 @@ func (p *Pool) takeImage(node string) string {
 	return known
 }
 
-// learnImage asks the engine for the ID of a task's image, so that the next relay on that node needs no registry. Engines do not report
-// this ID by themselves. A failure only means that the next relay borrows an image as this one did.
-func (p *Pool) learnImage(r *Relay, target *api.Task) {
+// learnImage remembers the ID of a relay's image for the next relay on its node. A failure only means that this borrows an image too.
+func (p *Pool) learnImage(r *Relay, nodeID string) {
 	select {
 	case <-r.ready:
 	case <-r.ctx.Done():
 		return
 	}
-	at := &url.URL{Scheme: "http", Host: "engine", Path: "/containers/" + target.Status.GetContainer().GetContainerID() + "/json"}
-	reply, err := r.RoundTrip((&http.Request{URL: at, Header: http.Header{}}).WithContext(r.ctx))
+	found, err := r.ImageID(r.ctx)
 	if err != nil {
-		return
-	}
-	defer reply.Body.Close()
-	var found struct{ Image string }
-	if json.NewDecoder(io.LimitReader(reply.Body, 4<<20)).Decode(&found) != nil {
-		return
-	}
-	if !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(found.Image) {
 		return
 	}
 	tx := p.cfg.Root()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.images, func(node, _ string) bool { return store.Nodes.Version(tx, node) == 0 })
-	p.images[target.NodeID] = found.Image
+	p.images[nodeID] = found
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
 	"holdfast/manager/dispatcher"
@@ -47,6 +48,7 @@ func run(t *testing.T, test func(*fixture)) {
 		f.store = storetest.NewLeader(t, "m", store.Options{Clock: time.Now}).Auto(true).Store
 		f.Pool = NewPool(Config{
 			Door: &Door{}, Root: f.store.Root, Addr: func() string { return "127.0.0.1:2377" }, Count: func(int) {}, Full: func() {},
+			HostOf:  func(context.Context, string) (holdfast.RelaysClient, error) { return nil, nil },
 			Program: func(string) ([]byte, error) { return []byte("program"), nil },
 			Assign: func(_ string, u dispatcher.Unstored) (*dispatcher.Guest, error) {
 				a := &assigned{u.Task.Spec.GetContainer().Image, u.Secrets[0].Spec.Data, make(chan *api.TaskStatus, 1), make(chan struct{})}

@@ -2,14 +2,19 @@ package relay
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"regexp"
 	"sync/atomic"
 	"time"
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/id"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/engines/relay/tunnel"
@@ -30,6 +35,7 @@ type Relay struct {
 	orders    chan struct{} // each value orders a connection
 	arrivals  chan net.Conn
 	transport *http.Transport
+	launched  launch // set before ready is closed
 	// waitsForRegistry is true while the engine is pulling the relay's image.
 	waitsForRegistry atomic.Bool
 
@@ -42,7 +48,7 @@ func newRelay() *Relay {
 	r := &Relay{ready: make(chan struct{}), orders: make(chan struct{}), arrivals: make(chan net.Conn, spareConnections)}
 	r.ctx, r.end = context.WithCancelCause(context.Background())
 	r.transport = &http.Transport{
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return r.dial(ctx) },
+		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return r.Dial(ctx) },
 		DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
 	}
 	return r
@@ -56,8 +62,29 @@ func (r *Relay) RoundTrip(request *http.Request) (*http.Response, error) {
 // Context returns a context that ends with the relay. Its cause says why the relay has ended.
 func (r *Relay) Context() context.Context { return r.ctx }
 
-// dial returns a new connection to the engine.
-func (r *Relay) dial(ctx context.Context) (net.Conn, error) {
+// ContainerName returns the name of the relay's container on its node.
+func (r *Relay) ContainerName() string { return Name + "." + r.launched.taskID }
+
+// ImageID asks the engine for the ID of the relay's image, with which another relay needs no registry. Engines do not report it by themselves.
+func (r *Relay) ImageID(ctx context.Context) (string, error) {
+	at := &url.URL{Scheme: "http", Host: "engine", Path: "/containers/" + r.ContainerName() + "/json"}
+	reply, err := r.RoundTrip((&http.Request{URL: at, Header: http.Header{}}).WithContext(ctx))
+	if err != nil {
+		return "", errLost()
+	}
+	defer reply.Body.Close()
+
+	var found struct{ Image string }
+	err = json.NewDecoder(io.LimitReader(reply.Body, 4<<20)).Decode(&found)
+	if err != nil || !regexp.MustCompile(`^sha256:[0-9a-f]{64}$`).MatchString(found.Image) {
+		return "", errkind.New(errkind.Refused, "the engine at %s does not know the relay's container", socketOf(r.launched.node)).
+			WithHint("if the node has several engines, set the path of the right socket in the node's label %s", SocketLabel)
+	}
+	return found.Image, nil
+}
+
+// Dial returns a new connection to the engine, or to the volumes of a relay from Pool.Mount.
+func (r *Relay) Dial(ctx context.Context) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, errkind.New(errkind.DeadlineReached, "the relay does not answer"))
 	defer cancel()
 	var arrivals chan net.Conn // nil until the connection is ordered
@@ -81,18 +108,18 @@ type errNotStarted struct{ error }
 func (e errNotStarted) Unwrap() error { return e.error }
 
 // run starts the relay on its node, and serves it until it ends. It then removes the relay from the node.
-func (r *Relay) run(door *Door, assign Assign, l launch) error {
+func (r *Relay) run(door *Door, assign func(context.Context, launch) (*dispatcher.Guest, error), l launch) error {
+	l.taskID = id.New()
 	first := make(chan net.Conn, 1)
 	var forget func()
 	l.ticket, forget = door.expect(first, true)
 	defer closeAll(first)
 	defer forget()
-	guest, err := assign(l.node.ID, l.assignment())
+	guest, err := assign(r.ctx, l)
 	if err != nil {
 		return err
 	}
 	defer guest.Remove()
-	l.program = nil // it is large, and the dispatcher has it now
 	conn, err := r.await(l, guest, first)
 	if err != nil {
 		return err
@@ -105,6 +132,7 @@ func (r *Relay) run(door *Door, assign Assign, l launch) error {
 	if _, err := conn.Write(key[:]); err != nil {
 		return errLost()
 	}
+	r.launched = l
 	close(r.ready)
 	return r.serve(conn, guest)
 }

@@ -74,7 +74,9 @@ func borrowedImage(tx store.ReadTx, target *api.Task) (image, error) {
 // launch is everything that a relay needs in order to start.
 type launch struct {
 	node     *api.Node
+	taskID   string
 	image    image
+	volumes  []*api.Mount // see Pool.Mount
 	program  []byte
 	root     []byte   // the certificate of the cluster's CA
 	managers []string // the IP:PORT addresses of this manager
@@ -84,7 +86,7 @@ type launch struct {
 // assignment returns the relay's task and files. The container has the engine's socket, so each setting that could run a program of the
 // image is overridden: the entrypoint, the health check, and the init process, which may load the image's libraries.
 func (l launch) assignment() dispatcher.Unstored {
-	taskID := id.New()
+	taskID := l.taskID
 	// /dev is a fresh tmpfs, so links in the image cannot redirect the files. The image's volumes cannot cover a name that is random.
 	dir := "/dev/relay-" + taskID
 	file := func(name string) *api.FileTarget {
@@ -99,6 +101,9 @@ func (l launch) assignment() dispatcher.Unstored {
 		Privileges:      &api.Privileges{SelinuxContext: &api.Privileges_SELinuxContext{Disable: true}}, // SELinux would deny the socket
 		Mounts:          []*api.Mount{{Type: api.Mount_BIND, Source: socketOf(l.node), Target: path.Join(dir, tunnel.SocketFile)}},
 		StopGracePeriod: types.DurationProto(time.Second),
+	}
+	if len(l.volumes) > 0 {
+		giveVolumes(container, dir, l.volumes)
 	}
 	ticket := &api.Secret{ID: id.New(), Spec: api.SecretSpec{Data: l.ticket[:]}}
 	container.Secrets = []*api.SecretReference{{

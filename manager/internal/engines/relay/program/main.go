@@ -1,7 +1,8 @@
 // Relay joins the socket of a Docker Engine to a manager. A manager runs it on a node as a short-lived task; see package relay.
 //
-//	relay DIRECTORY SERVER-NAME IP:PORT...
+//	relay [volumes] DIRECTORY SERVER-NAME IP:PORT...
 //
+// With "volumes", it copies the volumes that are mounted in the directory instead.
 // It ignores its environment, which comes from an image that somebody else has chosen.
 package main
 
@@ -14,6 +15,7 @@ import (
 	"path"
 
 	"holdfast/manager/internal/engines/relay/tunnel"
+	"holdfast/manager/internal/engines/relay/volumecall"
 )
 
 func main() {
@@ -25,6 +27,10 @@ func main() {
 }
 
 func run(args []string) (int, error) {
+	hasVolumes := len(args) > 0 && args[0] == volumecall.Mode
+	if hasVolumes {
+		args = args[1:]
+	}
 	if len(args) < 3 {
 		return 2, errors.New("usage: relay DIRECTORY SERVER-NAME IP:PORT [IP:PORT]")
 	}
@@ -37,8 +43,12 @@ func run(args []string) (int, error) {
 	if len(ticket) != len(tunnel.Secret{}) || !roots.AppendCertsFromPEM(root) {
 		return 1, errors.New("the ticket or the root CA certificate is not valid")
 	}
-	return tunnel.Tunnel{
+	t := tunnel.Tunnel{
 		Ticket: tunnel.Secret(ticket), Managers: args[2:], Socket: path.Join(dir, tunnel.SocketFile),
 		TLS: &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: roots, ServerName: args[1]},
-	}.Run()
+	}
+	if hasVolumes {
+		t.Serve = (&volumes{dir: dir}).serve
+	}
+	return t.Run()
 }

@@ -57,18 +57,15 @@ type Tunnel struct {
 	Managers []string // the IP:PORT addresses of one manager
 	TLS      *tls.Config
 	Socket   string // the path of the engine's socket
+	// Serve, if set, gets the connections instead of the engine.
+	Serve func(Conn)
 }
 
 // Run serves a manager until it closes the connection or falls silent. It returns the relay's exit code, and the reason if that is not 0.
 func (t Tunnel) Run() (int, error) {
-	probe, err := net.Dial("unix", t.Socket)
-	if errors.Is(err, fs.ErrPermission) {
-		return ExitDenied, err
+	if code, err := t.probe(); err != nil {
+		return code, err
 	}
-	if err != nil {
-		return ExitNoEngine, err
-	}
-	probe.Close() //nolint:errcheck,gosec // nothing was written
 	orders, key, err := t.enter()
 	if err != nil {
 		return ExitUnreachable, err
@@ -82,6 +79,22 @@ func (t Tunnel) Run() (int, error) {
 			go t.join(orders.RemoteAddr().String(), key)
 		}
 	}
+	return 0, nil
+}
+
+// probe fails with an exit code if the relay needs the engine's socket, and cannot use it.
+func (t Tunnel) probe() (int, error) {
+	if t.Serve != nil {
+		return 0, nil
+	}
+	probe, err := net.Dial("unix", t.Socket)
+	if errors.Is(err, fs.ErrPermission) {
+		return ExitDenied, err
+	}
+	if err != nil {
+		return ExitNoEngine, err
+	}
+	probe.Close() //nolint:errcheck,gosec // nothing was written
 	return 0, nil
 }
 
@@ -126,6 +139,10 @@ func (t Tunnel) join(addr string, key Secret) {
 		return
 	}
 	defer manager.Close()
+	if t.Serve != nil {
+		t.Serve(Conn{manager})
+		return
+	}
 	engine, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: t.Socket, Net: "unix"})
 	if err != nil {
 		return
