@@ -3,20 +3,17 @@ package node
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
-	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/containers"
 	"holdfast/internal/terminal/display"
 )
 
@@ -87,7 +84,7 @@ func inheritData(
 		env.Notef("nothing shows that the new node has %s of task %s.%d", localdata.Named(m.Volumes), m.Service, m.Slot)
 	}
 	ctx, cancel, err := env.Agree(ctx, command.Question{
-		Name:    volumecheck.AskLeaveData,
+		Name:    localvolume.AskLeaveData,
 		Causes:  []string{"some tasks may start without their data"},
 		IsShown: true,
 		Prompt:  "Start these tasks on the new node, with whatever is there?",
@@ -107,40 +104,30 @@ func findVolumes(ctx context.Context, env *command.Env, c *client.Client, n *api
 	if len(data.Volumes) == 0 {
 		return nil, nil
 	}
-	lender, err := imageLender(ctx, c, n, data.Staying)
-	if err != nil {
-		return nil, err
+
+	// The new node may have no task yet. It will need the image of one that waits for it.
+	calls := localvolume.Calls{Env: env, Client: c}
+	if len(data.Staying) > 0 {
+		s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), data.Staying[0].ServiceID)
+		if err != nil {
+			return nil, err
+		}
+		calls.Image = s.Spec.Task.GetContainer()
 	}
 
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	find := &holdfast.ContainerBegin_FindVolumes{FindVolumes: &holdfast.FindVolumes{NodeID: n.ID, Names: data.Volumes}}
-	notice := func(text string) { env.Notef("%s", text) }
-	s, err := containers.Open(ctx, c.Containers(), &holdfast.ContainerBegin{TaskID: lender.ID, Operation: find}, notice)
-	if err != nil {
-		return nil, err
+	nodes, err := calls.List(ctx, &holdfast.ListLocalVolumes{NodeIDs: []string{n.ID}})
+	var found []string
+	for _, node := range nodes {
+		if node.Error != "" {
+			return nil, errors.New(node.Error)
+		}
+		for _, v := range node.Volumes {
+			if v.State != holdfast.ListedVolume_MISSING && slices.Contains(data.Volumes, v.Name) {
+				found = append(found, v.Name)
+			}
+		}
 	}
-
-	var found strings.Builder
-	_, err = s.Wait(&found, io.Discard)
-	return strings.Fields(found.String()), err
-}
-
-// imageLender returns a task whose image a relay on a node can use: one that runs there, or else one that is about to.
-func imageLender(ctx context.Context, c *client.Client, n *api.Node, slots []*holdfast.HomeMove) (*api.Task, error) {
-	tasks, err := command.FindAs[*api.Task](ctx, c, kinds.Task(), holdfast.Selector{NodeIDs: []string{n.ID}})
-	tasks = slices.DeleteFunc(tasks, func(t *api.Task) bool { return !task.Running(t) })
-	for i := 0; i < len(slots) && len(tasks) == 0 && err == nil; i++ {
-		tasks, err = command.FindAs[*api.Task](ctx, c, kinds.Task(), holdfast.Selector{ServiceIDs: []string{slots[i].ServiceID}})
-	}
-
-	switch {
-	case err != nil:
-		return nil, err
-	case len(tasks) == 0:
-		return nil, errors.New("no task has an image in which the relay could run there")
-	}
-	return tasks[0], nil
+	return found, err
 }
 
 // noteWaiting says how to go on with the slots whose home is gone.

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
@@ -22,6 +23,7 @@ import (
 type drainOptions struct {
 	detach, wait       bool
 	force, hasDeadline bool
+	moveData           bool
 	deadline           time.Duration
 }
 
@@ -40,12 +42,16 @@ Tasks of global services stop without being replaced. The command also waits unt
 A task cannot leave the node that has its local volumes. The command names such tasks, and asks whether to stop them
 until the node is active again. --yes does that, and --deadline and --force stop them together with all others.
 
+--move-data first moves each such task with its volumes, as "ctl service move" does, to the eligible node with the fewest
+tasks. That includes jobs and stopped services. If a move fails, the nodes are not drained.
+
 If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
 engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.
 
 A task that cannot be placed on another node keeps running, unless --deadline or --force stops it. If a node is
 already draining, the command replaces its deadline. Without --deadline or --force, the drain has no deadline.`,
-		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node activate worker-1",
+		Example: "  ctl node drain worker-1\n  ctl node drain --deadline 5m worker-1\n  ctl node drain --move-data worker-1\n" +
+			"  ctl node activate worker-1",
 		Args: cobra.MatchAll(usage.MinArgs(1), func(cmd *cobra.Command, _ []string) error {
 			o.hasDeadline = cmd.Flags().Changed("deadline")
 			return o.check()
@@ -56,7 +62,16 @@ already draining, the command replaces its deadline. Without --deadline or --for
 	fs.BoolVar(&o.wait, "wait", true, "wait until the nodes are empty")
 	duration.Var(fs, &o.deadline, "deadline", 0, "stop the remaining tasks after this time, even if they cannot be placed on another node")
 	fs.BoolVar(&o.force, "force", false, "stop all tasks now, like --deadline 0")
+	fs.BoolVar(&o.moveData, "move-data", false, "first move the tasks that have local volumes, with their data")
 	cmd.RunE = env.RunThen(func(ctx context.Context, c *client.Client, args []string) (err error) {
+		if o.moveData {
+			if err := moveData(ctx, env, c, args); err != nil {
+				return err
+			}
+			var cancel context.CancelFunc
+			ctx, cancel = env.RestartTimeout(ctx)
+			defer cancel()
+		}
 		ids, err = o.begin(ctx, env, c, args)
 		return err
 	}, func(ctx context.Context, c *client.Client, _ []string) error {
@@ -65,7 +80,7 @@ already draining, the command replaces its deadline. Without --deadline or --for
 		}
 		return rollout.UntilEmpty(ctx, env, c, ids)
 	})
-	env.AddYes(fs, volumecheck.AskStop)
+	env.AddYes(fs, volumecheck.AskStop, localvolume.AskLeaveData)
 	return cmd
 }
 
@@ -92,6 +107,7 @@ func (o *drainOptions) begin(ctx context.Context, env *command.Env, c *client.Cl
 		Name:    volumecheck.AskStop,
 		Causes:  command.CauseIf(e.drain.StopBoundTasks, "some tasks cannot leave their data, and stop until their node is active again"),
 		IsShown: true,
+		WayOut:  "to take their data along instead, add --move-data",
 		Prompt:  "Stop these tasks until their node is active again?",
 	})
 	defer cancel()

@@ -14,8 +14,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/engine"
+	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/cmd/ctl/internal/objects/verbs"
-	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/model/kinds"
@@ -54,7 +54,7 @@ With --manager, the engine becomes a manager engine, even if it has already join
 			return runJoinEngine(ctx, env, c, host, asManager)
 		}),
 	}
-	env.AddYes(cmd.Flags(), volumecheck.AskLeaveData)
+	env.AddYes(cmd.Flags(), localvolume.AskLeaveData)
 	cmd.Flags().BoolVar(&asManager, "manager", false,
 		"make the engine a manager engine, so that docker service, stack and node work at its socket")
 	addHost(env, cmd.Flags(), &host)

@@ -14,7 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/engine"
-	"holdfast/cmd/ctl/internal/volumecheck"
+	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 )
@@ -52,7 +52,7 @@ If both nodes have a label, the value of the new node is kept.`,
 			return command.PrintDone(env, kinds.Node(), n, "The former node %[2]s is replaced by %[1]s.", kinds.Node().Name(pair[0]))
 		}),
 	}
-	env.AddYes(cmd.Flags(), volumecheck.AskLeaveData)
+	env.AddYes(cmd.Flags(), localvolume.AskLeaveData)
 	return cmd
 }
 
@@ -120,7 +120,7 @@ func replace(
 	case err != nil:
 	case areLeft:
 		err = errkind.New(errkind.Refused, "is kept, because these tasks wait for it").On("node", former.ID).
-			WithHint("copy their data, and then start them there: ctl node replace --yes=%s %s %s", volumecheck.AskLeaveData, former.ID, n.ID)
+			WithHint("copy their data, and then start them there: ctl node replace --yes=%s %s %s", localvolume.AskLeaveData, former.ID, n.ID)
 	case isReady(former):
 		env.Notef("the former node is kept, because it is still ready; once its engine has left: ctl node rm %s", former.ID)
 	default:

@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
@@ -43,7 +44,8 @@ The volume that was left is marked as an earlier copy, and the services that hav
 
 With --back, tasks return to an earlier copy, and the volume that they have used since becomes the earlier one.
 
-No data is copied or deleted. The command waits until the tasks run. A job that has ended moves with its next run.`,
+No data is copied or deleted; "ctl service move" copies it. The command waits until the tasks run.
+A job that has ended moves with its next run.`,
 		Example: `  ctl service home db
   ctl service home --accept db
   ctl service home --accept --node b --constraint-rm node.hostname==a --constraint-add node.hostname==b db
@@ -63,7 +65,7 @@ No data is copied or deleted. The command waits until the tasks run. A job that 
 	fs.StringVar(&o.request.Node, "node", "", "the `NODE` that becomes the home")
 	fs.StringArrayVar(&o.request.AddConstraints, "constraint-add", nil, "add a placement `CONSTRAINT` to the service in the same step")
 	fs.StringArrayVar(&o.request.RemoveConstraints, "constraint-rm", nil, "remove a placement `CONSTRAINT` from the service in the same step")
-	env.AddYes(fs, volumecheck.AskLeaveData)
+	env.AddYes(fs, localvolume.AskLeaveData)
 	o.wait.AddFlag(fs)
 	return cmd
 }
@@ -98,7 +100,7 @@ func (o *homeOptions) choose(ctx context.Context, env *command.Env, c *client.Cl
 	volumecheck.NoteMoves(env, planned.Moves)
 	r.DryRun, r.LeaveData = false, len(planned.Moves) > 0
 	ctx, cancel, err := env.Agree(ctx, command.Question{
-		Name:    volumecheck.AskLeaveData,
+		Name:    localvolume.AskLeaveData,
 		Causes:  command.CauseIf(r.LeaveData && !o.back, "the tasks move, and their data is not copied"),
 		IsShown: true,
 		Prompt:  "Move these tasks? Their data is not copied.",

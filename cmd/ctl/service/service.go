@@ -26,6 +26,7 @@ func New(env *command.Env) *cobra.Command {
 		newScale(env),
 		newRebalance(env),
 		newHome(env),
+		newMove(env),
 		newPs(env),
 		command.WithoutOutput(oneoff.New(env), ""),
 		newRuns(env),

@@ -52,9 +52,11 @@ func (f *files) acceptFor(
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := stored.checkVolumes(ctx, c, r, loaded.ExternalVolumes); err != nil {
+	if err := stored.checkVolumes(ctx, env, c, r, loaded.ExternalVolumes); err != nil {
 		return nil, nil, err
 	}
+	ctx, cancel := env.RestartTimeout(ctx) // the nodes may have been asked for their volumes
+	defer cancel()
 	changes := slices.Concat(stored.changedVolumes(r), stored.droppedVolumes(r))
 	if f.strict && len(changes) > 0 {
 		return nil, nil, errkind.New(errkind.Invalid, "%s", strings.Join(changes, "; ")).
@@ -67,13 +69,13 @@ func (f *files) acceptFor(
 }
 
 // checkVolumes refuses the volumes of a request that only look like those that the user means.
-func (stored specs) checkVolumes(ctx context.Context, c *client.Client, r *holdfast.DeployRequest, external []string) error {
+func (stored specs) checkVolumes(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, external []string) error {
 	for i := range r.Services {
 		spec := &r.Services[i]
 		if err := volumecheck.CheckOptions(stored.named(spec), spec); err != nil {
 			return err
 		}
-		if err := volumecheck.CheckExternal(ctx, c, stored.named(spec), spec, external); err != nil {
+		if err := volumecheck.CheckExternal(ctx, env, c, stored.named(spec), spec, external); err != nil {
 			return err
 		}
 	}

@@ -78,6 +78,8 @@ func runDeploy(ctx context.Context, env *command.Env, c *client.Client, o *deplo
 	if err != nil {
 		return err
 	}
+	ctx, restarted := env.RestartTimeout(ctx) // see acceptFor
+	defer restarted()
 	var containers []*api.ContainerSpec
 	for i := range r.Services {
 		containers = append(containers, r.Services[i].Task.GetContainer())

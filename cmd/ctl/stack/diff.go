@@ -93,6 +93,8 @@ func (o *diffOptions) request(ctx context.Context, env *command.Env, c *client.C
 	if err != nil {
 		return nil, err
 	}
+	ctx, restarted := env.RestartTimeout(ctx) // see acceptFor
+	defer restarted()
 	env.Warn(volumecheck.Question(stored.changedVolumes(r)))
 	keptBuilds, err := pinImages(ctx, env, stored, &o.resolve, r)
 	if err != nil {

@@ -52,6 +52,14 @@ func (e *Env) RestartTimeout(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, e.timeout)
 }
 
+// WithoutDefaultTimeout returns the context for a step that may take any time, such as a copy. Only an explicit --timeout ends it.
+func (e *Env) WithoutDefaultTimeout(ctx context.Context) context.Context {
+	if e.timeoutGiven() {
+		return ctx
+	}
+	return withoutTimeout(ctx)
+}
+
 func withoutTimeout(ctx context.Context) context.Context {
 	if unlimited, ok := ctx.Value(unlimitedKey{}).(context.Context); ok {
 		return unlimited

@@ -84,9 +84,18 @@ func (e *Env) AddFlags(fs *pflag.FlagSet) {
 }
 
 // WithLocal adds --local to a command that only reads, and returns the command.
-func (e *Env) WithLocal(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().BoolVar(&e.local, "local", false,
-		"read from any manager, even without a leader; the result may be stale")
+func (e *Env) WithLocal(cmd *cobra.Command) *cobra.Command { return e.WithLocalAs(cmd, "local") }
+
+// localFlag is the annotation of a command that has the name of its flag --local.
+const localFlag = "local-flag"
+
+// WithLocalAs is WithLocal with another name for the flag.
+func (e *Env) WithLocalAs(cmd *cobra.Command, name string) *cobra.Command {
+	cmd.Flags().BoolVar(&e.local, name, false, "read from any manager, even without a leader; the result may be stale")
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[localFlag] = name
 	return cmd
 }
 
@@ -199,7 +208,7 @@ func (e *Env) run(cmd *cobra.Command, timeout time.Duration, do, then Func, args
 	}
 	e.WarnOfIgnoredOutput(cmd)
 	if e.local && cmd.Flags().Changed("revision") {
-		return cli.Usagef("--local and --revision cannot be used together")
+		return cli.Usagef("--%s and --revision cannot be used together", cmd.Annotations[localFlag])
 	}
 	endpoints, certificate, err := e.target()
 	if err != nil {
@@ -256,12 +265,12 @@ func (e *Env) onWait(cmd *cobra.Command) func(error) {
 	return func(err error) {
 		once.Do(func() {
 			text := "still trying" // not for how long: the client gives up before the timeout if it reaches no manager
-			canReadLocally := cmd.Flags().Lookup("local") != nil && !e.local
+			canReadLocally := cmd.Annotations[localFlag] != "" && !e.local
 			switch {
 			case strings.HasPrefix(err.Error(), wire.NoConnection): // --local would fail in the same way
 				text += "; start managerd, or choose another manager with --socket, --addr or --context"
 			case canReadLocally:
-				text += "; to read one manager's state without a leader, use --local"
+				text += "; to read one manager's state without a leader, use --" + cmd.Annotations[localFlag]
 			}
 			e.Notef("%v", err)
 			e.Notef("%s", text)

@@ -1,4 +1,4 @@
-// Package volume holds the commands that manage cluster volumes: ctl volume.
+// Package volume holds the commands that manage volumes: ctl volume.
 package volume
 
 import (
@@ -6,14 +6,13 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 )
 
 // help describes how the managers work with drivers and engines.
-const help = `Manage cluster volumes, which CSI drivers provide.
+const help = `Manage cluster volumes, which CSI drivers provide. ls, save, load and rm also reach the local volumes of the nodes.
 
 A call to a driver may take five minutes. A volume has one call at a time, and a driver has at most 32. A failed call is
 repeated after a pause that grows from one second to one minute. A new leader repeats the calls that were under way.
@@ -34,10 +33,12 @@ These risks remain:
 // New returns the command "volume" with its subcommands.
 func New(env *command.Env) *cobra.Command {
 	k := kinds.Volume()
-	cmd := usage.Group("volume", "Manage cluster volumes",
+	cmd := usage.Group("volume", "Manage cluster volumes and local volumes",
 		newCreate(env),
 		newUpdate(env),
-		listing.Ls{Kind: k, Print: printVolumes}.New(env),
+		newLs(env),
+		newSave(env),
+		newLoad(env),
 		verbs.NewInspect(env, k),
 		past.NewHistory(env, k),
 		past.NewDiff(env, k),

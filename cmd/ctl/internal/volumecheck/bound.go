@@ -16,11 +16,8 @@ import (
 	"holdfast/internal/orchestration/task"
 )
 
-// These are the names of the questions about tasks that are bound to their data.
-const (
-	AskStop      = "stop-tasks"
-	AskLeaveData = "leave-data"
-)
+// AskStop is the name of the question whether tasks that are bound to their data may be stopped.
+const AskStop = "stop-tasks"
 
 // BoundTo describes each task of a service that cannot leave a node, because that has its data. A job's task ends by itself.
 func BoundTo(ctx context.Context, c *client.Client, n *api.Node) (bound []string, _ error) {

@@ -188,6 +188,14 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 	return err
 }
 
+// UntilRunning waits for some services in the middle of a command.
+func UntilRunning(ctx context.Context, env *command.Env, c *client.Client, ids []string) error {
+	if len(ids) == 0 {
+		return nil
+	}
+	return (&Wait{ids: ids}).awaitServices(ctx, env, c, c.Revision())
+}
+
 // forget makes the command not wait.
 func (w *Wait) forget() { w.ids, w.release = nil, 0 }
 

@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -21,6 +22,8 @@ import (
 // Ls describes a command that lists objects of a kind. All fields but Kind are optional.
 type Ls struct {
 	Kind *kinds.Kind
+	// LocalFlag renames --local, for a command in which that word means something else.
+	LocalFlag string
 	// Flags adds flags to the command, and Narrow applies them to the selector.
 	Flags  func(*pflag.FlagSet)
 	Narrow func(context.Context, *client.Client, *holdfast.Selector) error
@@ -85,7 +88,7 @@ func (l Ls) New(env *command.Env) *cobra.Command {
 	if l.Flags != nil {
 		l.Flags(fs)
 	}
-	return env.WithLocal(cmd)
+	return env.WithLocalAs(cmd, cmp.Or(l.LocalFlag, "local"))
 }
 
 func (l Ls) run(ctx context.Context, env *command.Env, c *client.Client, o *lsOptions) error {
