@@ -15,6 +15,8 @@
 //   - A stack runs while one engine is killed, another is drained, and the leader is lost.
 //   - Exec, cp, top and stats run on engines 20.10 and 28, with ctl and docker, and in a real terminal. The tests end streams by revoking a
 //     certificate, and by killing a manager and an engine. They also check that no relay remains.
+//   - Local volumes with awkward files are saved, loaded and moved, and compared on the nodes' disks. ctl, the manager and either engine
+//     are killed at each step of a move; CI kills them during the copy.
 //   - ctl and the web UI find a lack of memory and a failed health check. Chromium presses each button of the web UI.
 //   - A manager that follows a Docker swarm is killed, and so is the swarm's leader. The test compares the recorded state with what
 //     docker shows. It then starts the swarm again from a backup.
