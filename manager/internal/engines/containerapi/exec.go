@@ -96,9 +96,9 @@ func (e engine) attach(
 	}
 	go e.passInput(ctx, path, o, peer, keys, conn)
 	if o.TTY {
-		return broken(peer.sendOutput(conn))
+		return explainOutput(peer.sendOutput(conn))
 	}
-	return broken(demultiplex(conn, peer.send))
+	return explainOutput(demultiplex(conn, peer.send))
 }
 
 // passInput passes the caller's input and terminal sizes to a command. It ignores errors, because a command may end or close its input at

@@ -19,7 +19,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/rpc/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/internal/engines/relay"
 	"holdfast/manager/state/store"
@@ -66,7 +65,7 @@ type Server struct {
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, streams: make(chan struct{}, maxStreams)}
 	if cfg.LocalEngine != "" {
-		s.local = connection.ToEngine(cfg.LocalEngine)
+		s.local = newLocalEngine(cfg.LocalEngine)
 	}
 	return s
 }

@@ -56,6 +56,9 @@ func newRelay() *Relay {
 
 // RoundTrip implements http.RoundTripper. It sends a request to the engine.
 func (r *Relay) RoundTrip(request *http.Request) (*http.Response, error) {
+	if execID := AttachedExec(request); execID != "" {
+		return r.startExec(request, execID)
+	}
 	return r.transport.RoundTrip(request)
 }
 

@@ -15,6 +15,8 @@ import (
 	"io/fs"
 	"net"
 	"time"
+
+	"holdfast/manager/internal/engines/relay/spool"
 )
 
 // Protocol is the ALPN name of a relay's connections.
@@ -59,6 +61,8 @@ type Tunnel struct {
 	Socket   string // the path of the engine's socket
 	// Serve, if set, gets the connections instead of the engine.
 	Serve func(Conn)
+
+	spools *spool.Pool
 }
 
 // Run serves a manager until it closes the connection or falls silent. It returns the relay's exit code, and the reason if that is not 0.
@@ -71,6 +75,7 @@ func (t Tunnel) Run() (int, error) {
 		return ExitUnreachable, err
 	}
 	defer orders.Close()
+	t.spools = &spool.Pool{}
 	for order := make([]byte, 1); orders.SetReadDeadline(time.Now().Add(silence)) == nil; {
 		if _, err := io.ReadFull(orders, order); err != nil {
 			break
@@ -143,7 +148,7 @@ func (t Tunnel) join(addr string, key Secret) {
 		t.Serve(Conn{manager})
 		return
 	}
-	engine, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: t.Socket, Net: "unix"})
+	engine, err := t.dialEngine(manager)
 	if err != nil {
 		return
 	}
