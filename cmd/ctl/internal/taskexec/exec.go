@@ -11,6 +11,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command/tty"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
@@ -114,9 +115,9 @@ func (o *execOptions) run(ctx context.Context, c *client.Client, args []string) 
 	}
 	if o.request.TTY {
 		var stop context.CancelFunc
-		ctx, stop = untilHangup(ctx)
+		ctx, stop = tty.UntilHangup(ctx)
 		defer stop()
-		o.request.Terminal = terminalSize(o.env.Streams)
+		o.request.Terminal = tty.Size(o.env.Streams)
 	}
 	exit, err := o.execute(ctx, c, t, o.env.Streams.Out, o.env.Streams.Err)
 	switch {
@@ -148,14 +149,14 @@ func (o *execOptions) execute(ctx context.Context, c *client.Client, t target, s
 		return nil, err
 	}
 	if o.request.TTY && o.request.Stdin {
-		restore, err := makeRaw(o.env.Streams)
+		restore, err := tty.MakeRaw(o.env.Streams)
 		if err != nil {
 			return nil, err
 		}
 		defer restore()
 	}
 	if o.request.TTY {
-		go followSize(ctx, o.env.Streams, o.request.Terminal, stream.Resize)
+		go tty.FollowSize(ctx, o.env.Streams, o.request.Terminal, stream.Resize)
 	}
 	if o.request.Stdin {
 		go sendInput(stream.SendInput, o.env.Streams.In, "the standard input", cancel)

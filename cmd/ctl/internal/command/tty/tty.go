@@ -1,4 +1,5 @@
-package taskexec
+// Package tty connects the terminal of the user to the terminal of a command in a container.
+package tty
 
 import (
 	"context"
@@ -18,14 +19,14 @@ import (
 // sizeInterval is how often the terminal's size is read. Windows has no signal for a change of size.
 const sizeInterval = 100 * time.Millisecond
 
-// untilHangup returns a context that ends with the signals that would otherwise end the process before it has restored the terminal.
-func untilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
+// UntilHangup returns a context that ends with the signals that would otherwise end the process before it has restored the terminal.
+func UntilHangup(ctx context.Context) (context.Context, context.CancelFunc) {
 	signal.Ignore(syscall.SIGPIPE) // a write to a closed output then fails with an error
 	return signal.NotifyContext(ctx, syscall.SIGHUP, syscall.SIGQUIT)
 }
 
-// makeRaw lets every key reach the command, including Ctrl-C.
-func makeRaw(s cli.Streams) (restore func(), err error) {
+// MakeRaw lets every key reach the command, including Ctrl-C.
+func MakeRaw(s cli.Streams) (restore func(), err error) {
 	in, ok := s.In.(*os.File)
 	if !ok {
 		return nil, errors.New("the input is not a terminal")
@@ -38,8 +39,8 @@ func makeRaw(s cli.Streams) (restore func(), err error) {
 	return func() { term.Restore(fd, before) }, nil //nolint:errcheck,gosec // it fails only if the terminal is gone
 }
 
-// terminalSize returns the size of the user's terminal, or nil if there is none.
-func terminalSize(s cli.Streams) *holdfast.TerminalSize {
+// Size returns the size of the user's terminal, or nil if there is none.
+func Size(s cli.Streams) *holdfast.TerminalSize {
 	for _, stream := range []any{s.Out, s.In} {
 		if f, ok := stream.(*os.File); ok {
 			if columns, rows, err := term.GetSize(int(f.Fd())); err == nil && rows > 0 {
@@ -50,8 +51,8 @@ func terminalSize(s cli.Streams) *holdfast.TerminalSize {
 	return nil
 }
 
-// followSize calls resize whenever the terminal's size differs from the last one, until ctx ends.
-func followSize(ctx context.Context, s cli.Streams, last *holdfast.TerminalSize, resize func(*holdfast.TerminalSize)) {
+// FollowSize calls resize whenever the terminal's size differs from the last one, until ctx ends.
+func FollowSize(ctx context.Context, s cli.Streams, last *holdfast.TerminalSize, resize func(*holdfast.TerminalSize)) {
 	ticker := time.NewTicker(sizeInterval)
 	defer ticker.Stop()
 	for {
@@ -60,7 +61,7 @@ func followSize(ctx context.Context, s cli.Streams, last *holdfast.TerminalSize,
 			return
 		case <-ticker.C:
 		}
-		if now := terminalSize(s); now != nil && !now.Equal(last) {
+		if now := Size(s); now != nil && !now.Equal(last) {
 			last = now
 			resize(now)
 		}
