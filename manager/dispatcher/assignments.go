@@ -32,6 +32,7 @@ func (s *Server) Assignments(r *api.AssignmentsRequest, stream api.Dispatcher_As
 	a := newAssigned(own.node, s.reports.task, s.reports.volume)
 	a.providers.ctx, a.providers.provide, a.providers.wake = ctx, s.cfg.Provide, func() { signal(own.queued) }
 	defer a.providers.stop()
+	a.supervisor.load = s.cfg.Supervisor
 	tracker := s.cfg.Store.NewWaker().Track(
 		store.Value{Kind: holdfast.Kind_KIND_TASK, Index: "node", Value: own.node},
 		store.Value{Kind: holdfast.Kind_KIND_VOLUME, Index: kinds.FieldVolumeNode, Value: own.node},
@@ -74,9 +75,10 @@ type assigned struct {
 	// unsettled has the tasks to look at even if they have not changed: those that were not sent, or wait for a driver.
 	unsettled []string
 	holdings
-	mounts    mounts
-	remounts  remounts
-	providers providers
+	mounts     mounts
+	remounts   remounts
+	providers  providers
+	supervisor supervisor
 }
 
 // holdings are the secrets and configs that a worker has.
@@ -241,12 +243,13 @@ func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task
 		for _, r := range t.Spec.GetContainer().GetConfigs() {
 			s.configs = append(s.configs, r.GetConfigID())
 		}
+		err = cmp.Or(err, a.addSupervisor(tx, t, s))
 	}
 	if err != nil {
 		a.report(refusal(t, err))
 		return nil, nil, nil
 	}
-	out = withSecretValues(tx, out)
+	out = withSupervisor(withSecretValues(tx, out))
 	if s.waits() { // the engine can pull the image meanwhile, and keeps a container that it has
 		out.DesiredState = api.TaskState_READY
 	}
@@ -323,7 +326,7 @@ func (h *holdings) need(tx store.ReadTx, t *sentTask) {
 		}
 	}
 	for _, id := range t.configs {
-		if store.Configs.Version(tx, id) != 0 {
+		if id == supervisorID || store.Configs.Version(tx, id) != 0 {
 			h.configs[id] = h.configs[id] || !t.running
 		}
 	}
@@ -346,7 +349,7 @@ func (a *assigned) changes(
 		}
 		for _, id := range added(a.configs, now.configs) {
 			if now.configs[id] == neededToStart {
-				add(update, &api.Assignment{Item: &api.Assignment_Config{Config: store.Configs.Get(tx, id)}})
+				add(update, &api.Assignment{Item: &api.Assignment_Config{Config: a.config(tx, id)}})
 			}
 		}
 	}

@@ -46,6 +46,8 @@ type Config struct {
 	Starts func(ctx context.Context, addr string)
 	// Provide asks secret drivers. Without it, the tasks that need one are rejected.
 	Provide ProvideFunc
+	// Supervisor is for one-off commands. Without it, the tasks that ask for one are rejected.
+	Supervisor SupervisorFunc
 }
 
 // Server implements api.DispatcherServer.

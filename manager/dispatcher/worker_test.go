@@ -41,6 +41,8 @@ type fixture struct {
 	reports atomic.Uint64          // that the leader got
 	provide dispatcher.ProvideFunc // the secret drivers
 	started chan string            // addresses of engines that have started
+
+	lacksSupervisor bool
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -57,6 +59,12 @@ func newFixture(t *testing.T) *fixture {
 		},
 		Provide: func(ctx context.Context, s *api.Secret, t *api.Task) ([]byte, error) { return f.provide(ctx, s, t) },
 		Starts:  func(_ context.Context, addr string) { f.started <- addr },
+		Supervisor: func(*api.Node) ([]byte, error) {
+			if f.lacksSupervisor {
+				return nil, errkind.New(errkind.Refused, "no program")
+			}
+			return []byte("program"), nil
+		},
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
 			if f.loses.Load() {
 				return errkind.New(errkind.NoLeader, "no leader")

@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/gossip"
+	"holdfast/manager/internal/engines/relay"
 	"holdfast/manager/internal/member/peers"
 	"holdfast/manager/logs"
 	"holdfast/manager/state/store"
@@ -33,6 +34,7 @@ func New(m *peers.Member, gossipAddr string, started func(time.Duration), provid
 	m.SetConfirmed(w.Confirmed)
 	w.Dispatcher = dispatcher.New(dispatcher.Config{
 		Store: m.Store, ClusterID: m.ClusterID, HasLeader: m.HasLeader, Report: w.toLeader, Starts: w.freePort, Provide: provide,
+		Supervisor: relay.Supervisor,
 		Read: func(ctx context.Context) (store.ReadTx, error) {
 			return m.Reader().Read(metadata.NewIncomingContext(ctx, nil)) // the worker does not choose how fresh the state is
 		},

@@ -14,11 +14,16 @@ import (
 	"os"
 	"path"
 
+	"holdfast/internal/rpc/supervised"
+	"holdfast/manager/internal/engines/relay/supervisor"
 	"holdfast/manager/internal/engines/relay/tunnel"
 	"holdfast/manager/internal/engines/relay/volumecall"
 )
 
 func main() {
+	if os.Args[0] == supervised.Path {
+		os.Exit(supervisor.Run(os.Args[1:]))
+	}
 	code, err := run(os.Args[1:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "relay:", err)
