@@ -75,8 +75,8 @@ func TestOneOff(t *testing.T) {
 	const run = "ctl service run --share-volumes shop_web "
 	check("ctl service run shop_web -- true", 6, "^$", "--share-volumes")
 	check(run+"-- describe", 7, `^0 / shop_web <nil>\n$`, "with the image app:1\non stderr")
-	check(run+"-- true <shop.yml", 0, "", "does not get the standard input")
-	check("echo 1 | "+run+"-- true", 0, "", "does not get the standard input")
+	check(run+"-- true <shop.yml", 2, "^$", "add -i")
+	check("echo 1 | "+run+"-- true", 2, "^$", "add -i")
 	check("echo GREETING=file >vars; "+run+"--env-file vars -- describe", 7, `^0 / file <nil>\n$`, "")
 	check(run+"--env-file vars -e 'GREETING={{{.Node.ID}}' -u 12 -w /data -- describe", 7, `^12 /data \{\{\{\.Node\.ID\}\} <nil>\n$`, "")
 	check(run+"--entrypoint /app -- true", 0, `^true sesame <nil>\n$`, "")
@@ -139,7 +139,7 @@ func TestOneOffOutput(t *testing.T) {
 			data, readErr := os.ReadFile(dump)
 			t.Logf("%s: %d bytes\n%s", flags, len(data), p.Stderr())
 			isExact := strings.Contains(p.Stderr(), fmt.Sprintf("%x\n", sha256.Sum256(data)))
-			if code != 0 || err != nil || readErr != nil || !isExact || !strings.Contains(p.Stderr(), "use ctl service exec") {
+			if code != 0 || err != nil || readErr != nil || !isExact {
 				t.Errorf("the exit code is %d (%v, %v), and the checksum matches: %v", code, err, readErr, isExact)
 			}
 		})
@@ -157,8 +157,7 @@ func awaitSize(t *testing.T, path string, size int64) {
 	})
 }
 
-// signalAfterOutput sends a signal to a process once it has printed a text, and returns its exit code.
-func signalAfterOutput(t *testing.T, p *testcluster.Process, text string, signal syscall.Signal) int {
+func awaitOutput(t testing.TB, p *testcluster.Process, text string) {
 	t.Helper()
 	testcluster.Wait(t, "the output of the command", func(context.Context) error {
 		if !strings.Contains(p.Stdout(), text) {
@@ -166,7 +165,12 @@ func signalAfterOutput(t *testing.T, p *testcluster.Process, text string, signal
 		}
 		return nil
 	})
+}
 
+// signalAfterOutput sends a signal to a process once it has printed a text, and returns its exit code.
+func signalAfterOutput(t *testing.T, p *testcluster.Process, text string, signal syscall.Signal) int {
+	t.Helper()
+	awaitOutput(t, p, text)
 	if err := p.Signal(signal); err != nil {
 		t.Fatal(err)
 	}

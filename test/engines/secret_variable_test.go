@@ -53,6 +53,7 @@ func TestSecretVariables(t *testing.T) {
 	s.expect("ctl service create --name db --update-monitor 1s --rollback-monitor 1s --secret source=password,env=GREETING app:1", 0, "")
 	shows("db", first)
 	s.expect("ctl service run db -- describe", 7, "0 / "+first+" <nil>\n")
+	s.expect("ctl service run -i db -- describe", 7, "0 / "+first+" <nil>\n")
 
 	s.expect("ctl secret rotate password binary", 1, "cannot be the variable GREETING, because it has a NUL byte")
 	s.expect("ctl secret rotate password second", 0, "")

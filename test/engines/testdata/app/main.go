@@ -7,6 +7,7 @@
 //	app describe    print the user, the directory and $GREETING, and fail
 //	app devour      use more and more memory, up to 256 MiB
 //	app dump N      print N megabytes of long lines and binary data, and their checksum to the standard error
+//	app flood       print until the output is blocked, and then the number of bytes to the standard error
 //	app converse    repeat each line of the input, until it is "exit"
 //	app visit FILE  append the hostname to a file, print the file, and run until the end
 //	app get URL     ask another one, and print what it says
@@ -34,7 +35,8 @@ import (
 )
 
 func main() {
-	if run := map[string]func(){"describe": describe, "converse": converse, "devour": devour}[strings.Join(os.Args[1:], " ")]; run != nil {
+	verbs := map[string]func(){"describe": describe, "converse": converse, "devour": devour, "flood": flood}
+	if run := verbs[strings.Join(os.Args[1:], " ")]; run != nil {
 		run()
 	}
 	if len(os.Args) == 3 {

@@ -21,6 +21,24 @@ type plan struct {
 	isPreferring bool // the last constraint only expresses the preference
 }
 
+// awaitAmending is awaitEnd for a job that has not started. It submits the job again for as long as amendments help.
+func (r *Runner) awaitAmending(ctx context.Context, p *plan, jobID string, watch watcher) (*api.Task, error) {
+	for {
+		t, err := r.awaitEnd(ctx, p, jobID, watch)
+		if why := p.missingSupervisor(t); why != nil {
+			if err := r.forgoSupervisor(p, why); err != nil {
+				return nil, err
+			}
+		} else if !p.amend(t, err) {
+			return t, err
+		}
+
+		if err := r.resubmit(ctx, p, jobID); err != nil {
+			return nil, err
+		}
+	}
+}
+
 // amend changes the spec if the command could not start because of a setting that ctl has added. It reports whether it has. t and err
 // are the results of awaitEnd. No container has started in these cases, so the command still runs at most once.
 func (p *plan) amend(t *api.Task, err error) bool {

@@ -2,7 +2,8 @@
 //
 // The container belongs to an ordinary job, to which the managers give a hold on its mounts. A Runner chooses the node (place.go,
 // prefer.go), and derives the job's spec (spec.go, template.go). It then waits for the task
-// (wait.go, amend.go), prints its output (output.go, streams.go), and removes the job (run.go).
+// (wait.go, amend.go), prints its log (output.go) or attaches to it (attach.go), and removes the job (run.go). A supervisor in the
+// container makes both reliable (supervisor.go). Input that the command would not get is an error (input.go).
 package oneoff
 
 import (
@@ -14,6 +15,7 @@ import (
 
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/tty"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/cli"
@@ -32,14 +34,16 @@ It holds the volumes and bind mounts that it can write to: no task starts on the
 task writes there, or still does after 15 seconds of stopping. With --share-volumes, it takes no hold. It also fails if
 no node accepts it for 10 seconds.
 
-The command has no input and no terminal. Its output is exact, unless the node's disk fills up: it passes through a log
-file there, whatever the service's log driver is. Engine 20.10 drops the final newline if the last line exceeds
-16 KiB, and ctl then warns. The history keeps the command and the values of --env, so pass passwords as secrets.
+Without -i, data on the standard input is an error. ctl exits with 0 only if all output has arrived. For that, a
+supervisor replaces the container's init process. It needs cluster format 8, docker-init on the node, and a managerd and
+platform that support exec. Without it, ctl refuses -i, -t and output to a file. The history keeps the command and the
+values of --env, so pass passwords as secrets.
 
 It runs as a job outside of any stack, so you need the right to create services, and a deployment does not stop it. It
 is never retried, moved or restored. Ctrl-C stops and removes it. If ctl is killed, reaches an explicit --timeout, or
-loses the node or the managers for a minute, the command runs to its end, and the job remains. A job that has ended is
-removed together with any network, secret or config that it uses. To find the remaining jobs:
+loses the node or the managers for a minute, the command runs to its end, and the job remains. With -i or -t, it needs
+exec, and is stopped a minute after it has lost ctl, at the latest. A job that has ended is removed together with any
+network, secret or config that it uses. To find the remaining jobs:
 
   ctl service ls --filter label=` + servicelabel.OneOff
 
@@ -54,11 +58,14 @@ func New(env *command.Env) *cobra.Command {
 		Long:  help,
 		Example: `  ctl service run web -- rake db:migrate
   ctl service run -u root -w /app -e VERBOSE=1 web -- rake assets:clean
+  ctl service run -i db -- psql -h db <dump.sql
   ctl service run --slot 2 --entrypoint sh db -- -c 'du -s /data'`,
 		Args: checkArgs,
 	}
 
 	fs := cmd.Flags()
+	fs.BoolVarP(&o.Interactive, "interactive", "i", false, "pass the standard input to the command")
+	fs.BoolVarP(&o.TTY, "tty", "t", false, "run the command in a pseudo-terminal")
 	fs.Uint64Var(&o.Slot, "slot", 0, "use the node and the volumes of the task with this `NUMBER`")
 	fs.StringVar(&o.Node, "node", "", "run on this `NODE`, for example to choose among the volumes of a global service")
 	fs.BoolVar(&o.ShareVolumes, "share-volumes", false, "run even if another task writes to the same volume or bind mount")
@@ -73,6 +80,9 @@ func New(env *command.Env) *cobra.Command {
 		if fs.Changed("slot") && o.Slot == 0 {
 			return cli.Usagef("--slot must be 1 or higher")
 		}
+		if o.Interactive && o.TTY && !env.Streams.InIsTerminal() {
+			return &cli.UsageError{Msg: "the input is not a terminal", Hint: "to pipe data into the command, use -i without -t"}
+		}
 		o.Service, o.Command = args[0], args[1:]
 		o.SkipEntrypoint = fs.Changed("entrypoint")
 		if entrypoint != "" {
@@ -86,6 +96,11 @@ func New(env *command.Env) *cobra.Command {
 
 		ctx, stop := catchInterrupt(ctx)
 		defer stop()
+		if o.isAttached() {
+			var release context.CancelFunc
+			ctx, release = tty.UntilHangup(ctx)
+			defer release()
+		}
 		return (&Runner{Env: env, Client: c, Logs: c.ReadLogs}).Run(ctx, o)
 	})
 	return cmd

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -12,14 +11,12 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/rpc/logtail"
+	"holdfast/internal/rpc/supervised"
 	"holdfast/internal/terminal/cli"
 )
 
 // maxFruitlessReads is how often in a row the rest of the log is requested without getting further.
 const maxFruitlessReads = 5
-
-// firstExactEngine is the first major version whose log driver "local" returns the newline at the end of a long line.
-const firstExactEngine = 23
 
 // output prints the log of a job, each message once.
 //
@@ -32,8 +29,9 @@ type output struct {
 
 	stdout, stderr stream
 	position       logtail.Position
-	last           *api.LogMessage // the last message that was printed
-	writeErr       error           // nothing may be printed after a gap
+	last           *api.LogMessage     // the last message that was printed
+	summary        *supervised.Summary // nil until it has arrived
+	writeErr       error               // nothing may be printed after a gap
 
 	cancel    context.CancelFunc // nil until follow is called
 	following sync.WaitGroup
@@ -132,11 +130,15 @@ func (o *output) read(ctx context.Context, options *api.LogSubscriptionOptions, 
 
 func (o *output) print(messages []api.LogMessage) error {
 	for _, m := range o.position.New(messages) {
-		to := &o.stdout
+		to, shown := &o.stdout, m
 		if m.Stream == api.LogStreamStderr {
 			to = &o.stderr
+			if text, summary := supervised.CutSummary(string(m.Data), o.jobID); summary != nil {
+				shown.Data, o.summary = []byte(text), summary
+			}
 		}
-		o.writeErr = to.print(&m)
+
+		o.writeErr = to.print(&shown)
 		if o.writeErr != nil {
 			return o.writeErr
 		}
@@ -145,21 +147,33 @@ func (o *output) print(messages []api.LogMessage) error {
 	return nil
 }
 
-// mayLackFinalNewline reports whether it is unknown if the standard output ends with a newline. That cannot matter to a terminal.
-func (o *output) mayLackFinalNewline(engineVersion string) bool {
-	major, _, _ := strings.Cut(engineVersion, ".")
-	number, err := strconv.Atoi(major)
-	isOldEngine := err == nil && number < firstExactEngine
-	return isOldEngine && o.stdout.mayLackNewline && !o.stdout.isTerminal
+// checkSummary fails unless as much was printed as the supervisor has counted. An engine drops what it cannot write to the log.
+func (o *output) checkSummary() error {
+	const hint = "check whether the node's disk is full; with -i, the output bypasses the log"
+	if o.summary == nil {
+		return errkind.New(errkind.Refused, "the node's log lacks its end").WithHint(hint)
+	}
+
+	if o.stdout.mayLackNewline && o.stdout.total+1 == o.summary.Stdout {
+		if err := o.stdout.print(&api.LogMessage{}); err != nil {
+			return err
+		}
+	}
+	if o.stdout.total != o.summary.Stdout || o.stderr.total != o.summary.Stderr {
+		return errkind.New(errkind.Refused, "the node's log has %d of %d bytes",
+			o.stdout.total+o.stderr.total, o.summary.Stdout+o.summary.Stderr).WithHint(hint)
+	}
+	return nil
 }
 
 // stream is the standard output or the standard error of the command.
 //
-// Before firstExactEngine, the last part of a long line lacks its newline. That part is the first one that is not full. Only at the end
-// of the output can it have had no newline, so the stream puts the newline back as soon as anything follows.
+// Before Engine 23, the last part of a long line lacks its newline. That part is the first one that is not full. Only at the end
+// of the output can it have had no newline, so the stream puts the newline back as soon as anything follows, or the summary shows it.
 type stream struct {
 	to         io.Writer
 	isTerminal bool
+	total      int64 // the bytes of the command that were printed
 
 	isInLongLine   bool // the last message was a full part
 	mayLackNewline bool // the last message has ended a long line without a newline
@@ -171,6 +185,8 @@ func (s *stream) print(m *api.LogMessage) error {
 		text = "\n"
 	}
 
+	s.total += int64(len(text))
+
 	line, hasEnded := strings.CutSuffix(text, "\n")
 	if s.isTerminal {
 		text = cli.CleanKeepingColours(strings.TrimSuffix(line, "\r"))
@@ -180,6 +196,7 @@ func (s *stream) print(m *api.LogMessage) error {
 	}
 	if s.mayLackNewline {
 		text = "\n" + text
+		s.total++
 	}
 
 	isCut := logtail.IsCut(m)

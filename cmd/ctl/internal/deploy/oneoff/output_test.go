@@ -1,6 +1,7 @@
 package oneoff
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/rpc/supervised"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -106,28 +108,48 @@ func TestGapIsAnError(t *testing.T) {
 	})
 }
 
-func TestEndsOfLongLines(t *testing.T) {
-	const old, recent = "20.10.24+dfsg1", "23.0.0"
+func TestSummary(t *testing.T) {
+	summary := func(stdout, stderr int) string {
+		return supervised.Summary{Stdout: int64(stdout), Stderr: int64(stderr)}.Line("job")
+	}
+	foreign := supervised.Summary{}.Line("other")
 	for name, test := range map[string]struct {
-		engine  string
-		parts   []string
-		want    string
-		isVague bool
+		parts, errParts []string // of the log
+		stdout, stderr  string   // that the command has printed
+		lacksSummary    bool
+		failure         string
 	}{
-		"an old engine drops a newline":        {engine: old, parts: []string{part, "a", "b"}, want: part + "a\nb"},
-		"an old engine sends an empty part":    {engine: old, parts: []string{part, ""}, want: part + "\n"},
-		"an old engine ends with a full part":  {engine: old, parts: []string{part, part}, want: part + part},
-		"an old engine ends with a short part": {engine: old, parts: []string{part, "a"}, want: part + "a", isVague: true},
-		"a new engine ends with a short part":  {engine: recent, parts: []string{part, "a\n", part, "b"}, want: part + "a\n" + part + "b"},
+		"no output":                           {},
+		"both outputs":                        {parts: []string{"a\n"}, errParts: []string{"b\n"}, stdout: "a\n", stderr: "b\n"},
+		"the summary of another job":          {errParts: []string{foreign}, stderr: foreign},
+		"an old engine drops a newline":       {parts: []string{part, "a", "b"}, stdout: part + "a\nb"},
+		"an old engine drops the last one":    {parts: []string{part, "a"}, stdout: part + "a\n"},
+		"an old engine drops one of stderr":   {errParts: []string{part, "a"}, stderr: part + "a\n"},
+		"an old engine sends an empty part":   {parts: []string{part, ""}, stdout: part + "\n"},
+		"the output ends with a full part":    {parts: []string{part, part}, stdout: part + part},
+		"the output ends with a shorter part": {parts: []string{part, "a\n", part, "b"}, stdout: part + "a\n" + part + "b"},
+		"a line is lost":                      {parts: []string{"a\n", "c\n"}, stdout: "a\nb\nc\n", failure: "has 4 of 6 bytes"},
+		"a line of stderr is lost":            {stderr: "a\n", failure: "has 0 of 2 bytes"},
+		"the end is lost":                     {parts: []string{"a\n"}, stdout: "a\n", lacksSummary: true, failure: "lacks its end"},
 	} {
 		var log fakeLog
 		for _, text := range test.parts {
 			log.messages = append(log.messages, message(out, 1, text))
 		}
-		var got strings.Builder
-		o, err := log.printTo(t.Context(), &got, io.Discard)
-		if vague := o.mayLackFinalNewline(test.engine); err != nil || got.String() != test.want || vague != test.isVague {
-			t.Errorf("%s: got %q, %v and %v", name, strings.ReplaceAll(got.String(), part, "…"), err, vague)
+		for _, text := range test.errParts {
+			log.messages = append(log.messages, message(errs, 2, text))
+		}
+		if !test.lacksSummary {
+			log.messages = append(log.messages, message(errs, 3, summary(len(test.stdout), len(test.stderr))))
+		}
+
+		var stdout, stderr strings.Builder
+		o, err := log.printTo(t.Context(), &stdout, &stderr)
+		err = cmp.Or(err, o.checkSummary())
+		isExact := err == nil && stdout.String() == test.stdout && stderr.String() == test.stderr
+		hasFailed := err != nil && strings.Contains(err.Error(), test.failure)
+		if (test.failure == "" && !isExact) || (test.failure != "" && !hasFailed) {
+			t.Errorf("%s: got %q, %d bytes of stderr and %v", name, strings.ReplaceAll(stdout.String(), part, "…"), stderr.Len(), err)
 		}
 	}
 }

@@ -19,10 +19,11 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/rpc/supervised"
 	"holdfast/internal/terminal/cli"
 )
 
-// Interrupted is the cause of a cancellation that stops the command. After any other cancellation, the command runs to its end.
+// Interrupted is the cause of a cancellation that stops the command. After any other, it runs to its end, unless it is attached.
 const Interrupted = cli.ExitStatus(130)
 
 // killed is the result of a command that got SIGKILL.
@@ -36,6 +37,8 @@ type Options struct {
 	Service        string // its name or ID
 	Command        []string
 	SkipEntrypoint bool
+	Interactive    bool // the command gets the standard input
+	TTY            bool
 	Slot           uint64 // 0 if the user has not chosen one
 	Node           string // a name or ID, or empty
 	ShareVolumes   bool
@@ -62,10 +65,13 @@ func (r *Runner) Run(ctx context.Context, o Options) error {
 	}
 	spec := p.spec
 
-	warnOfOutputFile(r.Env)
-	in := &input{env: r.Env}
-	in.check()
-	defer in.checkLast()
+	in := newUnusedInput(r.Env, o)
+	if err := in.checkBefore(ctx); err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
 
 	writing, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
@@ -78,7 +84,10 @@ func (r *Runner) Run(ctx context.Context, o Options) error {
 	}
 
 	r.Env.Notef("created the job %s with the image %s", spec.Annotations.Name, spec.Task.GetContainer().Image)
-	return r.attend(ctx, p, created.Service, in)
+	if err := r.attend(ctx, p, created.Service, o); err != nil {
+		return err
+	}
+	return in.checkAfter(ctx)
 }
 
 // plan prepares the job. It changes nothing.
@@ -116,42 +125,49 @@ func (r *Runner) plan(ctx context.Context, o Options) (*plan, error) {
 		p.isPreferring = true
 		p.spec.Task.Placement.Constraints = append(p.spec.Task.Placement.Constraints, "node.id=="+preferred)
 	}
+
+	if err := r.planSupervisor(ctx, p); err != nil {
+		return nil, err
+	}
 	return p, o.Auth.Apply(ctx, r.Env, p.spec.Task.GetContainer())
 }
 
 // attend prints the output of a job until it ends, and decides whether the job is removed.
-func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *input) error {
+func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, o Options) error {
 	out := newOutput(r.Env, r.Logs, job.ID)
 	defer out.stopFollowing()
 
 	var node *api.Node
-	watch := func(t *api.Task, on *api.Node) {
-		in.check()
+	watch := func(t *api.Task, on *api.Node) bool {
 		if on != nil && on.ID != node.GetID() {
 			node = on
 			r.warnOfOtherNode(p.preference, node)
 		}
-		if task.Running(t) {
+		if task.Running(t) && !o.isAttached() {
 			out.follow(ctx)
 		}
+		return task.Running(t) && o.isAttached()
 	}
 
-	t, err := r.awaitEnd(ctx, p, job.ID, watch)
-	for p.amend(t, err) {
-		if err = r.resubmit(ctx, p, job.ID); err != nil {
-			break
+	t, err := r.awaitAmending(ctx, p, job.ID, watch)
+	if err == nil && !task.Ended(t) {
+		if err = r.attach(ctx, t, o); err != nil {
+			err = attachError{err}
+		} else {
+			t, err = r.awaitEnd(ctx, p, job.ID, func(*api.Task, *api.Node) bool { return false })
 		}
-		t, err = r.awaitEnd(ctx, p, job.ID, watch)
 	}
 
 	var outputErr error
 	if err == nil && t.Status.State != api.TaskState_REJECTED {
-		outputErr = out.finish(ctx)
+		outputErr = finishOutput(ctx, p, t, out)
 	}
 
 	switch {
 	case errors.Is(context.Cause(ctx), Interrupted):
-		return r.stop(context.WithoutCancel(ctx), job)
+		return r.stop(context.WithoutCancel(ctx), job, "the command was interrupted", Interrupted)
+	case errors.As(err, new(attachError)):
+		return r.stop(context.WithoutCancel(ctx), job, servicelabel.OneOffFailed+"it has lost its caller", err)
 	case errors.As(err, new(unplacedError)), errkind.Is(err, errkind.Refused):
 		if removeErr := r.remove(ctx, job, servicelabel.OneOffFailed+"it was not allowed to start"); removeErr != nil {
 			return cli.Errors{err, leave(&job.Spec, "the command may still start", removeErr)}
@@ -170,12 +186,27 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, in *inpu
 	if err := r.remove(ctx, job, describeOutcome(t)); err != nil {
 		r.Env.Notef("warning: cannot remove the job: %v; to try again: ctl service rm %s", err, job.Spec.Annotations.Name)
 	}
-
-	// This is no failure, because scripts rely on the command's exit code, and the reader of one long line seldom needs its newline.
-	if version := node.GetDescription().GetEngine().GetEngineVersion(); out.mayLackFinalNewline(version) {
-		r.Env.Notef("warning: the output may lack its final newline, which Engine %s drops after a line of over 16 KiB", version)
-	}
 	return r.explainOutcome(t)
+}
+
+// finishOutput prints the rest of the log of a task that has ended. It fails if a part of the output is missing.
+func finishOutput(ctx context.Context, p *plan, t *api.Task, out *output) error {
+	mode := p.supervisorMode()
+	if mode == supervised.Attached && task.Complete(t) { // the log has only the errors of the supervisor
+		return nil
+	}
+	if err := out.finish(ctx); err != nil || mode != supervised.Logged {
+		return err
+	}
+
+	// A supervisor that was killed, or has never started, has written no summary. The result then says more than a complaint about that.
+	const firstEngineCode = 125
+	code := t.Status.GetContainer().GetExitCode()
+	hasExited := task.Complete(t) || (code > 0 && code < firstEngineCode)
+	if out.summary == nil && !hasExited {
+		return nil
+	}
+	return out.checkSummary()
 }
 
 // explainOutcome returns the result of a task that has ended, and prints what else is known about it.
@@ -222,17 +253,22 @@ func describeOutcome(t *api.Task) string {
 	return servicelabel.OneOffFailed + "it did not complete"
 }
 
-// stop removes a job after Ctrl-C. It waits for the container, so that the user can start the next command safely.
-func (r *Runner) stop(ctx context.Context, job *api.Service) error {
-	if err := r.remove(ctx, job, "the command was interrupted"); err != nil {
-		return leave(&job.Spec, "the command may still be running", err)
+// stop removes a job whose command has not ended, and returns the cause. It waits for the container, so that the user can start the next
+// command safely.
+func (r *Runner) stop(ctx context.Context, job *api.Service, reason string, cause error) error {
+	if err := r.remove(ctx, job, reason); err != nil {
+		left := leave(&job.Spec, "the command may still be running", err)
+		if errors.Is(cause, Interrupted) {
+			return left
+		}
+		return cli.Errors{cause, left}
 	}
 
 	r.Env.Notef("removed the job %s; waiting for its container to stop", job.Spec.Annotations.Name)
 	if err := r.awaitStop(ctx, job); err != nil {
 		r.Env.Notef("warning: the container may still be running: %v", err)
 	}
-	return Interrupted
+	return cause
 }
 
 func (r *Runner) remove(ctx context.Context, job *api.Service, reason string) error {

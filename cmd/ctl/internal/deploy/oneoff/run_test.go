@@ -1,11 +1,15 @@
 package oneoff_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -35,6 +39,7 @@ type scene struct {
 	*simcluster.Cluster
 	t       *testing.T
 	logsErr error
+	stdout  io.Writer // nil for the result's output
 	cancel  context.CancelCauseFunc
 	result  chan simcluster.Result
 }
@@ -92,7 +97,8 @@ func (s *scene) start(o oneoff.Options) {
 	go func() {
 		defer c.Close()
 		var out strings.Builder
-		runner := oneoff.Runner{Env: &command.Env{Streams: cli.Streams{Out: &out, Err: &out}}, Client: c, Logs: logs}
+		streams := cli.Streams{Out: cmp.Or[io.Writer](s.stdout, &out), Err: &out}
+		runner := oneoff.Runner{Env: &command.Env{Streams: streams}, Client: c, Logs: logs}
 		err := runner.Run(ctx, o)
 		cli.Report(&out, err)
 		s.result <- simcluster.Result{Code: cli.ExitCode(err), Output: out.String()}
@@ -220,6 +226,50 @@ func TestUnreadableOutput(t *testing.T) {
 		s.start(oneoff.Options{Service: "shop_web"})
 		s.ends(1, "has ended (exit status 0), but its output is incomplete: no log", 1)
 	})
+}
+
+// The managers of a simulated cluster have no supervisor.
+func TestWithoutSupervisor(t *testing.T) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "dump"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	r, pipe, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	defer pipe.Close()
+
+	for name, test := range map[string]struct {
+		options oneoff.Options
+		stdout  io.Writer
+		before  string
+		code    int
+		text    string
+	}{
+		"output to a pipe":      {stdout: pipe, text: "warning: ctl cannot tell whether the output is complete"},
+		"output to a file":      {stdout: file, code: cli.ExitConflict, text: "the output goes to a file"},
+		"an input":              {options: oneoff.Options{Interactive: true}, code: cli.ExitConflict, text: "this manager has no relay"},
+		"a terminal":            {options: oneoff.Options{TTY: true}, code: cli.ExitConflict, text: "cannot have an input or a terminal"},
+		"an input without exec": {options: oneoff.Options{Interactive: true}, before: "cluster update --exec=false", code: 4, text: "need exec"},
+	} {
+		play(t, name, func(s *scene) {
+			if test.before != "" {
+				s.ctl(0, test.before)
+			}
+			s.stdout, test.options.Service = test.stdout, "shop_web"
+			s.start(test.options)
+			s.ends(test.code, test.text, 0)
+
+			s.Lock()
+			defer s.Unlock()
+			if hasRun := slices.ContainsFunc(s.Containers, isOneOff); hasRun != (test.code == 0) {
+				s.t.Errorf("the command has run: %v", hasRun)
+			}
+		})
+	}
 }
 
 func TestPlacement(t *testing.T) {

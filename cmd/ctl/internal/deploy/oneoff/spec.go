@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/id"
 	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/rpc/supervised"
 )
 
 // maxName is the length limit of a service's name, which is a DNS label.
@@ -108,12 +109,15 @@ func adaptContainer(c *api.ContainerSpec, o Options) {
 	}
 
 	// Proxies find containers by their labels, and Docker's DNS resolves hostnames. Both would send requests to the command.
-	c.Labels = nil
+	c.Labels = map[string]string{supervised.Label: supervised.Logged}
+	if o.isAttached() {
+		c.Labels[supervised.Label] = supervised.Attached
+	}
 	c.Hostname = ""
 
 	// Without this, the check of the image would apply, and would kill a command that is no server.
 	c.Healthcheck = &api.HealthConfig{Test: []string{"NONE"}}
 
-	// Nobody can type, so a prompt must fail instead of waiting forever.
+	// Only an exec has an input or a terminal. Without them, a prompt must fail instead of waiting forever.
 	c.Tty, c.OpenStdin = false, false
 }

@@ -52,6 +52,7 @@ func TestJobSpec(t *testing.T) {
 	want.Task.Placement.Constraints = []string{"node.labels.a==b", "node.id==n1"}
 	want.Task.GetContainer().Args = []string{"migrate"}
 	want.Task.GetContainer().Healthcheck = &api.HealthConfig{Test: []string{"NONE"}}
+	want.Task.GetContainer().Labels = map[string]string{"holdfast.one-off.streams": "logged"}
 	if !got.Equal(want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}

@@ -33,8 +33,11 @@ type unplacedError string
 
 func (e unplacedError) Error() string { return "the command cannot be placed: " + string(e) }
 
-// awaitEnd returns the task of a job once it has ended. It calls watch whenever it sees the task, whose node may be nil.
-func (r *Runner) awaitEnd(ctx context.Context, p *plan, jobID string, watch func(*api.Task, *api.Node)) (*api.Task, error) {
+// watcher is called whenever ctl sees the task of a job, whose node may be nil. It reports whether the wait is over.
+type watcher func(*api.Task, *api.Node) (isDone bool)
+
+// awaitEnd returns the task of a job once it has ended, or once watch is done.
+func (r *Runner) awaitEnd(ctx context.Context, p *plan, jobID string, watch watcher) (*api.Task, error) {
 	began := time.Now()
 	lastSeenUp, lastSeenFree, assigned := began, began, ""
 	for {
@@ -55,12 +58,9 @@ func (r *Runner) awaitEnd(ctx context.Context, p *plan, jobID string, watch func
 		if !lacksHold(t) {
 			lastSeenFree = time.Now()
 		}
-		if t != nil {
-			watch(t, node)
-		}
 
 		switch {
-		case t != nil && task.Ended(t):
+		case t != nil && (watch(t, node) || task.Ended(t)):
 			return t, nil
 		case t == nil, !task.Assigned(t), task.AwaitsVolumes(t):
 			if err := checkPlacement(job, t, time.Since(began)); err != nil {
