@@ -108,7 +108,7 @@ func (s *execSite) checkRunsDuringRestart() {
 // TestAbandonedRun kills ctl and the manager in the middle of a command's input. The command must not see the end of that input, with
 // which it would succeed, and its container must stop by itself.
 func TestAbandonedRun(t *testing.T) {
-	testcluster.OnlyIfWide(t)
+	prereq.Long(t)
 	t.Parallel()
 	s := newExecSite(t, 1, defaultEngine())
 	p := s.startRun()

@@ -249,7 +249,7 @@ func TestWithoutSupervisor(t *testing.T) {
 		code    int
 		text    string
 	}{
-		"output to a pipe":      {stdout: pipe, text: "warning: ctl cannot tell whether the output is complete"},
+		"output to a pipe":      {stdout: pipe, text: "warning: the output cannot be checked"},
 		"output to a file":      {stdout: file, code: cli.ExitConflict, text: "the output goes to a file"},
 		"an input":              {options: oneoff.Options{Interactive: true}, code: cli.ExitConflict, text: "this manager has no relay"},
 		"a terminal":            {options: oneoff.Options{TTY: true}, code: cli.ExitConflict, text: "cannot have an input or a terminal"},

@@ -71,10 +71,10 @@ func (r *Runner) forgoSupervisor(p *plan, why *errkind.Error) error {
 	case p.supervisorMode() == supervised.Attached:
 		return errkind.New(errkind.Refused, "the command cannot have an input or a terminal: %v", why).WithHint("%s", why.Hint)
 	case outputType.IsRegular():
-		return errkind.New(errkind.Refused, "the output goes to a file, and ctl could not tell whether it is complete: %v", why).
+		return errkind.New(errkind.Refused, "the output goes to a file, and cannot be checked for gaps: %v", why).
 			WithHint("%s; or use ctl service exec; or, if lines may be missing, pipe the output through cat", why.Hint)
 	case outputType == os.ModeNamedPipe:
-		r.Env.Notef("warning: ctl cannot tell whether the output is complete: %v", why)
+		r.Env.Notef("warning: the output cannot be checked for gaps: %v", why)
 	}
 
 	p.spec.Task.GetContainer().Labels = nil

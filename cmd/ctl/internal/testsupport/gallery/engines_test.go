@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc"
 
@@ -17,6 +18,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/rpc/supervised"
 )
 
 // engines implements the services that a manager passes on to engines. Every container has the same log, files and processes.
@@ -47,7 +49,8 @@ func (e *engines) SubscribeLogs(r *api.SubscribeLogsRequest, stream api.Logs_Sub
 
 		isSelected := task.Running(t) || (task.Ended(t) && (len(r.Selector.TaskIDs) > 0 || t.JobIteration != nil))
 		isNew := r.Options.Since == nil || r.Options.Since.Compare(t.Meta.CreatedAt) <= 0
-		if isSelected && isNew && err == nil {
+		hasContainer := !strings.HasPrefix(t.Status.Err, supervised.Unavailable)
+		if isSelected && isNew && hasContainer && err == nil {
 			err = stream.Send(&api.SubscribeLogsMessage{Messages: []api.LogMessage{{
 				Context: api.LogContext{ServiceID: t.ServiceID, NodeID: t.NodeID, TaskID: t.ID}, Timestamp: t.Meta.CreatedAt,
 				Stream: api.LogStreamStdout, Data: []byte(line),
