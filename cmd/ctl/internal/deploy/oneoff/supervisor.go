@@ -58,7 +58,7 @@ func (p *plan) missingSupervisor(t *api.Task) *errkind.Error {
 	return nil
 }
 
-// forgoSupervisor changes the job so that it runs without a supervisor. It fails if the result could then be wrong without anybody noticing.
+// forgoSupervisor changes the job so that it runs without a supervisor. It fails if a wrong result could then go unnoticed.
 func (r *Runner) forgoSupervisor(p *plan, why *errkind.Error) error {
 	outputType := os.ModeIrregular
 	if file, ok := r.Env.Streams.Out.(*os.File); ok {

@@ -159,7 +159,7 @@ func (s *Spool) add(data []byte, err error) {
 
 	s.command.received(len(data))
 	s.end = err
-	if err == io.EOF && s.command.mayHaveLostOutput() {
+	if errors.Is(err, io.EOF) && s.command.mayHaveLostOutput() {
 		s.end = Late
 	}
 }

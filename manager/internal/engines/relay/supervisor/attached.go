@@ -50,7 +50,7 @@ func awaitCaller(jobID string) int {
 
 	joined := make(chan io.ReadWriter, 1)
 	go func() {
-		defer listener.Close() // the command runs at most once
+		defer listener.Close() //nolint:errcheck // the command runs at most once
 		for {
 			conn, err := listener.AcceptUnix()
 			if err != nil {
