@@ -16,6 +16,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/dispatcher"
 	"holdfast/manager/internal/engines/relay/tunnel"
 )
@@ -50,6 +51,7 @@ func newRelay() *Relay {
 	r.transport = &http.Transport{
 		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return r.Dial(ctx) },
 		DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+		WriteBufferSize: connection.EngineWriteBuffer,
 	}
 	return r
 }

@@ -2,7 +2,6 @@ package listen
 
 import (
 	"cmp"
-	"errors"
 	"net"
 	"sync"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"holdfast/ca"
+	"holdfast/internal/rpc/tlsbatch"
 	"holdfast/manager/internal/member/rawio"
 )
 
@@ -30,7 +30,7 @@ type Connections struct {
 
 // trackedConn is the connection below TLS.
 type trackedConn struct {
-	net.Conn
+	*tlsbatch.Socket
 	all     *Connections
 	who     ca.Identity
 	proof   ca.Proof
@@ -43,14 +43,6 @@ func (t *trackedConn) Close() error {
 	delete(t.all.open, t)
 	t.all.mu.Unlock()
 	return t.Conn.Close()
-}
-
-// CloseWrite ends the sending direction of a TCP connection.
-func (t *trackedConn) CloseWrite() error {
-	if tcp, ok := t.Conn.(interface{ CloseWrite() error }); ok {
-		return tcp.CloseWrite()
-	}
-	return errors.ErrUnsupported
 }
 
 // Track returns a server's credentials whose connections are tracked.
@@ -68,7 +60,7 @@ func (t tracking) Clone() credentials.TransportCredentials { return t }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (t tracking) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn := &trackedConn{Conn: rawio.Wrap(raw), all: t.all}
+	conn := &trackedConn{Socket: tlsbatch.Wrap(rawio.Wrap(raw)), all: t.all}
 	secured, info, err := t.TransportCredentials.ServerHandshake(conn)
 	if tls, _ := info.(credentials.TLSInfo); err == nil && len(tls.State.VerifiedChains) > 0 {
 		chain := tls.State.VerifiedChains[0]

@@ -126,7 +126,7 @@ func (t Tunnel) enter() (orders *tls.Conn, key Secret, err error) {
 func (t Tunnel) dial(addr string, secret Secret) (*tls.Conn, error) {
 	config := t.TLS.Clone()
 	config.NextProtos = []string{Protocol}
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: dialTimeout}, "tcp", addr, config)
+	conn, err := dialBatching(addr, config)
 	if err != nil {
 		return nil, err
 	}
@@ -157,13 +157,13 @@ func (t Tunnel) join(addr string, key Secret) {
 	go func() {
 		defer close(sent)
 		// The end of the input is passed on by itself, because a command's output continues after it.
-		if _, err := io.Copy(engine, manager); err == nil {
+		if err := pass(engine, Conn{manager}); err == nil {
 			engine.CloseWrite() //nolint:errcheck,gosec // see above
 		}
 		io.Copy(io.Discard, manager) //nolint:errcheck,gosec // unread data would reset the connection, and discard the engine's answer
 	}()
-	io.Copy(manager, engine)   //nolint:errcheck,gosec // see above
-	Conn{manager}.CloseWrite() //nolint:errcheck,gosec // see above
+	pass(Conn{manager}, engine) //nolint:errcheck,gosec // see above
+	Conn{manager}.CloseWrite()  //nolint:errcheck,gosec // see above
 	<-sent
 }
 
