@@ -38,7 +38,8 @@ type call struct {
 	message int             // longest message that the peer may send
 	single  bool            // the client sends one message only
 	header  [5]byte
-	release func() // releases the memory of the last message
+	release func()     // releases the memory of the last message
+	lent    mem.Buffer // what the last message refers to, or nil
 }
 
 func (r *Receiver) newCall(ctx context.Context, single bool, own func(any) error) *call {
@@ -68,6 +69,11 @@ func (c *call) peer() string {
 func (c *call) receive(m any) error {
 	c.release()
 	c.release = func() {}
+	if c.lent != nil { // the end of the call must not do this, because the handler may still be reading
+		c.lent.Free()
+		c.lent = nil
+	}
+
 	if c.stream == nil {
 		return c.receiveWhole(m)
 	}
@@ -184,11 +190,21 @@ func (c *call) decode(data mem.BufferSlice, m any) error {
 		if err = c.reserve(size); err != nil {
 			return err
 		}
-		err = c.codec.Unmarshal(mem.BufferSlice{buf}, m)
+		err = c.unmarshal(buf, m)
 	}
 	if err != nil {
 		return errkind.New(errkind.Invalid, "the request cannot be decoded: %v", err)
 	}
+	return nil
+}
+
+// unmarshal lends buf to the message if that saves copying a container's input.
+func (c *call) unmarshal(buf mem.Buffer, m any) error {
+	if !codec.BorrowInput(buf.ReadOnlyData(), m) {
+		return c.codec.Unmarshal(mem.BufferSlice{buf}, m)
+	}
+	buf.Ref()
+	c.lent = buf
 	return nil
 }
 

@@ -8,6 +8,8 @@
 // size before decoding it. A large request waits until there is memory for it, and must then arrive in time. A
 // request that fits into the window of its stream is read at once, so that clients that never finish theirs cannot
 // delay it.
+//
+// The input in a ContainerRequest is valid only until the call's next request is received.
 package receive
 
 import (

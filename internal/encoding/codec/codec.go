@@ -9,7 +9,8 @@
 // difference. It is not registered globally.
 //
 // A message must not change until the call that sends it has returned. Received messages share
-// no memory with the buffers of the connection.
+// no memory with the buffers of the connection. A container's output is received into the
+// capacity that ContainerResponse.Stdout already has.
 //
 // The size of a received message in memory is computed before it is decoded, because a few
 // bytes can decode to a large message: see Sizes.
@@ -75,16 +76,6 @@ func newCodec() codec {
 	}
 }
 
-// NewPool returns a pool of buffers for messages. gRPC's default pool has no sizes between 32 KiB and 1 MiB, and clears the
-// whole buffer for each message.
-func NewPool() mem.BufferPool {
-	pool, err := mem.NewBinaryTieredBufferPool(8, 10, 12, 14, 15, 16, 17, 18, 19, 20, 21, 22)
-	if err != nil { // impossible: the sizes are valid
-		return mem.DefaultBufferPool()
-	}
-	return pool
-}
-
 // Name implements encoding.CodecV2.
 func (c codec) Name() string { return proto.Name }
 
@@ -142,6 +133,9 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 		*v = data.Materialize()
 		return nil
 	case unmarshaler:
+		if unmarshalOutput(data, v) {
+			return nil
+		}
 		buf := data.MaterializeToBuffer(c.pool)
 		defer buf.Free()
 		if c.sizes != nil && buf.Len() > SmallMessage {
