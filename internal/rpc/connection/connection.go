@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
 	"holdfast/errkind"
@@ -25,6 +26,8 @@ const (
 	MaxReply = 64 << 20
 	// MaxEngineList is the size limit of a list from a Docker Engine. SwarmKit's lists have no pages, so this is the most that it sends.
 	MaxEngineList = math.MaxInt32
+	// BulkBuffer is the size of a buffer for reading or writing a connection, with which a large transfer needs few system calls.
+	BulkBuffer = 128 << 10
 
 	// If a manager sends nothing for keepaliveTime, it is pinged. The connection is closed if
 	// it does not answer within keepaliveTimeout.
@@ -53,6 +56,7 @@ func options(creds credentials.TransportCredentials, maxBackoff time.Duration) [
 		grpc.WithDisableServiceConfig(),
 		grpc.WithTransportCredentials(creds),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(codec.New()), grpc.MaxCallRecvMsgSize(MaxReply)),
+		grpc.WithReadBufferSize(BulkBuffer), grpc.WithWriteBufferSize(BulkBuffer), experimental.WithBufferPool(codec.NewPool()),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveTime, Timeout: keepaliveTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{

@@ -23,8 +23,9 @@ import (
 const (
 	// ChunkSize is the most data in one message, except for those of SendArchive.
 	ChunkSize = 128 << 10
-	// maxArchiveChunk is the most data in one message of SendArchive.
-	maxArchiveChunk = 2 << 20
+	// maxArchiveChunk is the most data in one message of SendArchive. It leaves room for the encoding, because buffers are sized in powers
+	// of two.
+	maxArchiveChunk = 2<<20 - 16
 	// archiveChunkTime is how long such a message may take. A manager limits that time, and holds memory for the message meanwhile.
 	archiveChunkTime = time.Second
 )
@@ -72,8 +73,8 @@ func Open(ctx context.Context, c holdfast.ContainersClient, begin *holdfast.Cont
 
 // Wait writes the output until the operation ends. It returns how a command has ended, or nil for other operations.
 func (s *Stream) Wait(stdout, stderr io.Writer) (exit *holdfast.ContainerExit, _ error) {
-	for {
-		response, err := s.raw.Recv()
+	for receive := Responses(s.raw); ; {
+		response, err := receive()
 		if errors.Is(err, io.EOF) {
 			return exit, nil
 		}
@@ -92,6 +93,19 @@ func (s *Stream) Wait(stdout, stderr io.Writer) (exit *holdfast.ContainerExit, _
 	}
 }
 
+// Responses returns a function like raw.Recv that allocates nothing for standard output, which is valid only until its next call.
+func Responses(raw holdfast.Containers_OpenClient) func() (*holdfast.ContainerResponse, error) {
+	var buffer []byte
+	return func() (*holdfast.ContainerResponse, error) {
+		response := &holdfast.ContainerResponse{Stdout: buffer[:0]}
+		err := raw.RecvMsg(response)
+		if cap(response.Stdout) > cap(buffer) {
+			buffer = response.Stdout
+		}
+		return response, err
+	}
+}
+
 func write(w io.Writer, data []byte) (err error) {
 	if len(data) > 0 {
 		_, err = w.Write(data)
@@ -101,12 +115,12 @@ func write(w io.Writer, data []byte) (err error) {
 
 // Output returns the standard output, which ends with the operation's error if there is one. Use it instead of Wait, and close it.
 func (s *Stream) Output() io.ReadCloser {
-	r, w := io.Pipe()
+	pipe := NewPipe()
 	go func() {
-		_, err := s.Wait(w, io.Discard)
-		w.CloseWithError(err)
+		_, err := s.Wait(pipe, io.Discard)
+		pipe.End(err)
 	}()
-	return r
+	return pipe
 }
 
 // SendInput sends everything that r yields, and then the end of the input. It returns only the errors of r. If the operation has ended

@@ -45,6 +45,11 @@ func (d *dropping) Recv() (*holdfast.ContainerResponse, error) {
 	return nil, errkind.Status(d.next).Err()
 }
 
+func (d *dropping) RecvMsg(any) error {
+	_, err := d.Recv()
+	return err
+}
+
 func TestClosedConnection(t *testing.T) {
 	for name, c := range map[string]struct {
 		next error
@@ -69,13 +74,13 @@ func TestClosedConnection(t *testing.T) {
 func TestArchiveChunksFollowTheRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sizes []int
-		err := pump(InChunks(bytes.NewReader(make([]byte, 8320<<10))), maxArchiveChunk, func(data []byte) error {
+		err := pump(InChunks(bytes.NewReader(make([]byte, 8300<<10))), maxArchiveChunk, func(data []byte) error {
 			if sizes = append(sizes, len(data)>>10); len(sizes) >= 7 {
 				time.Sleep(2 * archiveChunkTime)
 			}
 			return nil
 		})
-		if want := []int{128, 256, 512, 1024, 2048, 2048, 2048, 128, 128}; err != nil || !slices.Equal(sizes, want) {
+		if want := []int{128, 256, 512, 1024, 2047, 2047, 2047, 128, 108}; err != nil || !slices.Equal(sizes, want) {
 			t.Errorf("sent %v KiB, want %v: %v", sizes, want, err)
 		}
 	})

@@ -41,7 +41,7 @@ func (s *stream) begin(pathStat []byte) error {
 }
 
 // receive returns the next request. A request that is refused, for example for its size, ends the call, because a part of the input is
-// lost.
+// lost. The request's input is valid only until the next call, because package receive lends its buffer.
 func (s *stream) receive() (*holdfast.ContainerRequest, error) {
 	r, err := s.raw.Recv()
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -59,7 +59,7 @@ func (s *stream) sendOutput(r io.Reader) error {
 // input returns the caller's input. It ends with io.EOF only if the caller has said that it is complete, so that a part of an archive is
 // never taken for the whole. Closing it discards the rest.
 func (s *stream) input() io.ReadCloser {
-	r, w := io.Pipe()
+	pipe := containers.NewPipe()
 	go func() {
 		for {
 			request, err := s.receive()
@@ -67,13 +67,13 @@ func (s *stream) input() io.ReadCloser {
 				err = io.ErrUnexpectedEOF
 			}
 			if err == nil && len(request.Input) > 0 {
-				_, err = w.Write(request.Input)
+				_, err = pipe.Write(request.Input)
 			}
 			if err != nil || request.EndOfInput {
-				w.CloseWithError(err)
+				pipe.End(err)
 				return
 			}
 		}
 	}()
-	return r
+	return pipe
 }

@@ -11,11 +11,13 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/tap"
 
 	"holdfast/errkind"
 	"holdfast/internal/encoding/codec"
+	"holdfast/internal/rpc/connection"
 	"holdfast/manager/call"
 	"holdfast/manager/receive"
 	"holdfast/manager/socket"
@@ -83,7 +85,7 @@ func serverOptions(more ...grpc.ServerOption) []grpc.ServerOption {
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxRecvMsgSize(MaxMessage), // it counts only if package receive cannot read the streams itself
 		grpc.StaticStreamWindowSize(receive.Window), grpc.StaticConnWindowSize(connectionWindow),
-		grpc.ReadBufferSize(readBuffer),
+		grpc.ReadBufferSize(readBuffer), experimental.BufferPool(codec.NewPool()),
 		grpc.NumStreamWorkers(streamWorkers), grpc.MaxConcurrentStreams(maxStreams),
 		grpc.ConnectionTimeout(connectionTimeout),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second, PermitWithoutStream: true}),
@@ -101,7 +103,10 @@ type Servers struct {
 // Servers returns servers without services. All calls pass the interceptor, and unary ones that are handled here then pass inner.
 func (l *Listeners) Servers(i *call.Interceptor, inner grpc.UnaryServerInterceptor) *Servers {
 	unary, stream := grpc.ChainUnaryInterceptor(i.Unary, inner), grpc.ChainStreamInterceptor(i.Stream)
-	return &Servers{Control: l.control.server(unary, stream), Remote: l.remote.server(unary, stream), listeners: l, calls: i.Calls}
+
+	// Only the control socket has so few connections that each can have large buffers.
+	control := l.control.server(unary, stream, grpc.ReadBufferSize(connection.BulkBuffer), grpc.WriteBufferSize(connection.BulkBuffer))
+	return &Servers{Control: control, Remote: l.remote.server(unary, stream), listeners: l, calls: i.Calls}
 }
 
 // Run serves until ctx ends, or a listener fails. The servers go on until Stop.

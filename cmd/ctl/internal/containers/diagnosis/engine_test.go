@@ -44,6 +44,14 @@ func (e *engine) Recv() (*holdfast.ContainerResponse, error) {
 	return next, nil
 }
 
+func (e *engine) RecvMsg(m any) error {
+	next, err := e.Recv()
+	if err == nil {
+		*m.(*holdfast.ContainerResponse) = *next
+	}
+	return err
+}
+
 func TestAskEngine(t *testing.T) {
 	const passed, failed, stopped = `{"ExitCode":0}`, `{"ExitCode":1,"Output":"no\n\u001b[31mdatabase\n"}`, `{"ExitCode":137}`
 	checked := func(streak int, results ...string) string {
