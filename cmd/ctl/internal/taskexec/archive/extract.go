@@ -25,7 +25,7 @@ func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) 
 	if err != nil {
 		return fmt.Errorf("read the archive: %w", err)
 	}
-	x := &extraction{in: in, skipped: skipped}
+	x := &extraction{in: in, skipped: skipped, buffer: make([]byte, bufferSize)}
 	if isDir != (top.Typeflag == tar.TypeDir) {
 		return errors.New("the type of the source has changed during the copy")
 	}
@@ -57,6 +57,7 @@ type extraction struct {
 	root    *os.Root
 	skipped func(name string)
 	created []directory
+	buffer  []byte
 }
 
 type directory struct {
@@ -157,7 +158,7 @@ func (x *extraction) create(name string, h *tar.Header) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, x.in)
+	_, err = io.CopyBuffer(struct{ io.Writer }{f}, x.in, x.buffer) // f.ReadFrom would ignore the buffer
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 // Omit reads r to its end, because only the end of a stream says whether the archive is complete.
 func Omit(w io.Writer, r io.Reader, omits func(name string) bool) error {
 	in, out := tar.NewReader(r), tar.NewWriter(w)
+	buffer := make([]byte, bufferSize)
 	for {
 		h, err := in.Next()
 		if err == io.EOF { // a wrapped EOF is a failure
@@ -28,7 +29,7 @@ func Omit(w io.Writer, r io.Reader, omits func(name string) bool) error {
 		if err := out.WriteHeader(h); err != nil {
 			return err
 		}
-		if _, err := io.Copy(out, in); err != nil { //nolint:gosec // nothing is decompressed
+		if _, err := io.CopyBuffer(out, in, buffer); err != nil { //nolint:gosec // nothing is decompressed
 			return err
 		}
 	}

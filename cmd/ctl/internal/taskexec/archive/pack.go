@@ -3,6 +3,8 @@ package archive
 
 import (
 	"archive/tar"
+	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -11,10 +13,14 @@ import (
 	"path/filepath"
 )
 
+// bufferSize is the size of the pieces in which files are read and written. io.Copy would allocate a smaller buffer for each file.
+const bufferSize = 256 << 10
+
 // Pack writes a file or a directory as an archive in which it has the given name. With the name ".", the archive holds only the contents of
 // the directory. The files belong to root. Symbolic links are not followed, and skipped is called for sockets, devices and pipes.
 func Pack(w io.Writer, source, name string, skipped func(path string)) error {
-	out := tar.NewWriter(w)
+	buffered := bufio.NewWriterSize(w, bufferSize)
+	out, buffer := tar.NewWriter(buffered), make([]byte, bufferSize)
 	err := filepath.WalkDir(source, func(at string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -28,15 +34,18 @@ func Pack(w io.Writer, source, name string, skipped func(path string)) error {
 			skipped(at)
 			return nil
 		}
-		return add(out, at, entry, d)
+		return add(out, at, entry, d, buffer)
 	})
 	if err != nil {
 		return err
 	}
-	return out.Close()
+	if err := out.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
 }
 
-func add(out *tar.Writer, at, name string, d fs.DirEntry) error {
+func add(out *tar.Writer, at, name string, d fs.DirEntry, buffer []byte) error {
 	info, err := d.Info()
 	if err != nil {
 		return err
@@ -63,8 +72,8 @@ func add(out *tar.Writer, at, name string, d fs.DirEntry) error {
 	if err := out.WriteHeader(h); err != nil {
 		return err
 	}
-	if n, err := io.CopyN(out, f, h.Size); n < h.Size {
-		return fmt.Errorf("read %s: %w", at, err)
+	if n, err := io.CopyBuffer(out, io.LimitReader(f, h.Size), buffer); n < h.Size {
+		return fmt.Errorf("read %s: %w", at, cmp.Or(err, io.EOF))
 	}
 	return nil
 }
