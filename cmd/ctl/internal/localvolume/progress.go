@@ -13,21 +13,17 @@ import (
 // logInterval is the time between two lines of progress where no line can be replaced.
 const logInterval = 10 * time.Second
 
-// eraseLine moves a terminal's cursor back, and deletes what follows it.
-const eraseLine = "\r\x1b[K"
-
 // progress shows how a copy goes, on standard error.
 type progress struct {
-	env        *command.Env
-	isTerminal bool
-	isDrawn    bool // the cursor is at the end of a line of progress
+	env    *command.Env
+	canvas cli.Canvas
 
 	last     holdfast.VolumeProgress // the one in the last line
 	loggedAt time.Time
 }
 
 func newProgress(env *command.Env) *progress {
-	return &progress{env: env, isTerminal: cli.IsTerminal(env.Streams.Err), loggedAt: time.Now()}
+	return &progress{env: env, canvas: cli.Canvas{Out: env.Streams.Err}}
 }
 
 func (p *progress) show(r *holdfast.ContainerResponse) {
@@ -49,34 +45,34 @@ func (p *progress) note(text string) {
 	}
 }
 
-func (p *progress) clear() {
-	if p.isDrawn {
-		fmt.Fprint(p.env.Streams.Err, eraseLine) //nolint:errcheck // there is nowhere to report it
-		p.isDrawn = false
+func (p *progress) clear() { p.draw("") }
+
+// draw replaces the line of progress on a terminal. It returns false if there is no terminal.
+func (p *progress) draw(text string) bool {
+	var frame cli.Frame
+	if frame.Width, frame.Height = p.env.Streams.ErrSize(p.env.Lookup); frame.Width == 0 {
+		return false
 	}
+	frame.WriteString(text)
+	p.canvas.Draw(&frame) //nolint:errcheck,gosec // there is nowhere to report it
+	return true
 }
 
 func (p *progress) update(now *holdfast.VolumeProgress) {
 	if now.Volume != p.last.Volume { // the first report comes about a second after the start
 		p.last, p.loggedAt = holdfast.VolumeProgress{Volume: now.Volume}, time.Now().Add(-time.Second)
 	}
+
 	took := time.Since(p.loggedAt)
-	if !p.isTerminal && took < logInterval {
+	line := cli.Clean(describe(now, float64(now.Bytes-p.last.Bytes)/max(took, time.Second).Seconds()))
+	switch {
+	case p.draw(line + "\n"):
+	case took < logInterval:
 		return
-	}
-
-	line := describe(now, float64(now.Bytes-p.last.Bytes)/max(took, time.Second).Seconds())
-	p.last, p.loggedAt = *now, time.Now()
-	if !p.isTerminal {
+	default:
 		p.env.Notef("%s", line)
-		return
 	}
-
-	if width, _ := p.env.Streams.ErrSize(p.env.Lookup); width > 0 {
-		line = cli.Cut(line, width-1)
-	}
-	fmt.Fprint(p.env.Streams.Err, eraseLine+cli.Clean(line)) //nolint:errcheck // there is nowhere to report it
-	p.isDrawn = true
+	p.last, p.loggedAt = *now, time.Now()
 }
 
 // describe words the progress of a copy. The total is an estimate, which an archive of small files can exceed.

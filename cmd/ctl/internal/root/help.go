@@ -48,7 +48,7 @@ func layout() commandline.Layout {
 			{Title: "Store", Commands: []string{"extension", "lock", "resource"}},
 		},
 		"ctl service": {
-			{Title: "Deploy", Commands: []string{"create", "home", "rebalance", "restart", "rm", "scale", "update"}},
+			{Title: "Deploy", Commands: []string{"create", "home", "move", "rebalance", "restart", "rm", "scale", "update"}},
 			{Title: "Control updates", Commands: []string{"pause", "promote", "restore", "resume", "rollback", "wait"}},
 			{Title: "Diagnose", Commands: []string{"describe", "diff", "history", "inspect", "logs", "ls", "ps", "runs", "why"}},
 			{Title: "Work in containers", Commands: []string{"cp", "exec", "run", "stats", "top"}},

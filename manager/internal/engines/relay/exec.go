@@ -28,7 +28,7 @@ func (r *Relay) startExec(request *http.Request, execID string) (*http.Response,
 	transport := r.transport.Clone()
 	transport.DisableKeepAlives = true
 	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		conn, err := r.dial(ctx)
+		conn, err := r.Dial(ctx)
 		if err != nil {
 			return nil, err
 		}

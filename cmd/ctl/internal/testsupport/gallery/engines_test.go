@@ -66,6 +66,10 @@ func (e *engines) Open(stream holdfast.Containers_OpenServer) error {
 		return err
 	}
 
+	if o := r.Begin.GetVolumes(); o != nil {
+		return onVolumes(o, stream)
+	}
+
 	const hostname = "4f2c1a9e7b3d\n"
 	var output bytes.Buffer
 	switch r.Begin.Operation.(type) {

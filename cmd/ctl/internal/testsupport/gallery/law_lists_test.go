@@ -14,6 +14,7 @@ import (
 
 // cellsOf splits a table into rows of cells, by the titles of their columns. It leaves out empty cells, and the lines below rows.
 func cellsOf(table string) (titles []string, rows []map[string]string) {
+	table, _, _ = strings.Cut(table, "\n\n") // volume ls goes on with the table of local-volume ls, which is checked by itself
 	lines := strings.Split(strings.TrimSuffix(table, "\n"), "\n")
 	columns := regexp.MustCompile(`\S+(?: \S+)*`).FindAllStringIndex(lines[0], -1)
 	for _, c := range columns {

@@ -193,7 +193,7 @@ func (s site) look() {
 
 	s.begin("07-objects")
 	s.read(0,
-		"network ls", "secret ls", "config ls", "volume ls", "release ls", "swarm ls", "task ls --service backup",
+		"network ls", "secret ls", "config ls", "volume ls", "volume ls --local --size", "release ls", "swarm ls", "task ls --service backup",
 		"service inspect --revision v1 backup", "service inspect --pretty mail", "node inspect host4", "task inspect mail.1",
 		"network inspect backend", "secret inspect api-key", "config inspect api.conf", "volume inspect archive", "release inspect shop.1",
 		"cluster inspect",
@@ -217,6 +217,9 @@ func (s site) maintain() {
 	s.read(1, "node diff host10", "diff --from 1m")
 
 	s.change(0, "node drain --yes host4", "node activate host4", "service rebalance shop_web", "service home --accept shop_db")
+	s.change(0, "service move --dry-run shop_db --to host2", "service move shop_db --to host2", "volume load --node host1 shop_data")
+	s.change(0, "volume rm --yes --node host1 shop_data")
+	s.change(0, "volume save --stop shop_data >$DIR/shop_data.tar")
 	s.change(0, "cluster update --history-age 30d --task-history-limit 3", "volume update --availability drain archive")
 	s.read(1, "cluster diff")
 	s.change(0, "node promote host10", "node demote --yes host10")

@@ -3,6 +3,7 @@ package gallery
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -203,6 +204,10 @@ func (s *stage) runOn(ctx context.Context, shared *screen, line string, f form) 
 	streams := cli.Streams{In: strings.NewReader(""), Out: stdout, Err: stderr}
 	if f.width > 0 {
 		streams.Out, streams.Err = terminal{stdout, f.width}, terminal{stderr, f.width}
+	}
+
+	if last := len(args) - 1; last >= 0 && strings.HasPrefix(args[last], ">") { // no story reads the file
+		args, streams.Out = args[:last], io.Discard
 	}
 
 	ctl := root.New(&command.Env{Streams: streams, Environ: s.environ, Clock: time.Now, Dial: s.dial})
