@@ -141,7 +141,7 @@ func unescapePercent(escaped string) (string, bool) {
 func isInformative(key string) bool {
 	switch key {
 	case keyComment, "charset", "hdrcharset", "uname", "gname", "ctime", "LIBARCHIVE.creationtime", "RHT.security.selinux",
-		"SCHILY.dev", "SCHILY.ino", "SCHILY.nlink", "SCHILY.archtype", "SCHILY.release":
+		"SCHILY.dev", "SCHILY.ino", "SCHILY.nlink":
 		return true
 	}
 	return false

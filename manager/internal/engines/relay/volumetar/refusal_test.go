@@ -233,7 +233,9 @@ func TestBrokenInputIsNotBlamedOnTheArchive(t *testing.T) {
 
 func TestUnpackNeedsAnEmptyDirectory(t *testing.T) {
 	archive := smallArchive(t)
-	for contents, isEmpty := range map[string]bool{"touch f": false, "mkdir d": false, "mkdir lost+found": true, "mkdir -p lost+found/f": false} {
+	for contents, isEmpty := range map[string]bool{
+		"touch f": false, "mkdir d": false, "mkdir lost+found": true, "mkdir -p lost+found/f": false,
+	} {
 		dir := tempDir(t)
 		shell(t, dir, contents, nil)
 		usage, err := Measure(dir)
