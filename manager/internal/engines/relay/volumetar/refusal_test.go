@@ -195,6 +195,7 @@ func TestHostileArchivesStayInside(t *testing.T) {
 	}
 }
 
+// Each run syncs the file system, so fuzz with TMPDIR in memory.
 func FuzzUnpack(f *testing.F) {
 	f.Add(smallArchive(f))
 	f.Add(withRecords(f, 4, "GNU.sparse.size", "10", "GNU.sparse.map", "1,2,5,2", keyAccessACL, someACL))
