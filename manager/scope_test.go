@@ -209,8 +209,8 @@ func TestRenewalKeepsRights(t *testing.T) {
 	t.Parallel()
 	m := start(t, t.TempDir()+"/m", manager.Config{})
 	for want, b := range map[string]ca.Bundle{
-		"client-cert --stack shop --max-replicas 5 ci":                                             m.scoped(t, "ci", deployerScope()),
-		"client-cert --read-only joe":                                                              must(m.Issue("joe", ca.Viewer)),
+		"client-cert --stack shop --max-replicas 5 ci": m.scoped(t, "ci", deployerScope()),
+		"client-cert --read-only joe":                  must(m.Issue("joe", ca.Viewer)),
 		"--write-kind job --write-kind shared/own- --read-kind queue --write-kind leader/own- app": m.scoped(t, "app", programScope()),
 	} {
 		user := must(ca.Describe(b.Chain)).Owner.Name

@@ -152,7 +152,8 @@ func (m *dataMove) moves(volume string) bool { return slices.Contains(m.volumes,
 // checkSource fails if a copy of the volumes would not be all of the slots' data.
 func (m *dataMove) checkSource() error {
 	node := localdata.NodeName(m.from)
-	if n := m.view.Node(m.from.NodeID); n == nil || n.Status.State == api.NodeStatus_DOWN {
+	n := m.view.Node(m.from.NodeID)
+	if n == nil || n.Status.State == api.NodeStatus_DOWN {
 		return errkind.New(errkind.Refused, "its data is on node %s, which is down or was removed", node).
 			WithHint("bring the node back, or load an archive elsewhere, and use: ctl service home --accept --node NODE %s", m.quotedName())
 	}
@@ -167,7 +168,7 @@ func (m *dataMove) checkSource() error {
 			return errkind.New(errkind.Refused, "node %s has only an earlier copy of the volume %s", node, name).
 				WithHint("to see where its data is: ctl service home %s", m.quotedName())
 		}
-		if err := cmp.Or(m.checkHold(v), copies.CheckComplete(v)); err != nil {
+		if err := cmp.Or(m.checkHold(v), copies.CheckComplete(v), m.view.CheckStoppable(n, name)); err != nil {
 			return errkind.Naming(err, "volume", name)
 		}
 	}

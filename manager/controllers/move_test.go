@@ -170,13 +170,18 @@ func TestRefusedMoves(t *testing.T) {
 
 	// Each of these happens during the copy.
 	for want, meanwhile := range map[string]func(*world){
-		"which is down":        func(w *world) { w.node("b", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN }) },
-		"which is drained":     func(w *world) { w.node("b", func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN }) },
-		"excluded by":          func(w *world) { w.service("backup", all(reading("data"), pinnedTo("a"))) },
-		"lost its hold":        func(w *world) { w.service("web", secondVolume) },
-		"/srv of task web.1":   func(w *world) { w.service("web", withBind) },
-		"on node b already":    func(w *world) { w.take(stepLoaded, "b"); w.mustChoose(holdfast.ChooseHomeRequest{ServiceID: "web", Node: "b"}) },
-		"which agent uses":     func(w *world) { w.service("agent", all(reading("data"), func(s *api.ServiceSpec) { s.Mode = globalMode() })) },
+		"which is down":      func(w *world) { w.node("b", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN }) },
+		"which is drained":   func(w *world) { w.node("b", func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN }) },
+		"excluded by":        func(w *world) { w.service("backup", all(reading("data"), pinnedTo("a"))) },
+		"lost its hold":      func(w *world) { w.service("web", secondVolume) },
+		"/srv of task web.1": func(w *world) { w.service("web", withBind) },
+		"on node b already": func(w *world) {
+			w.take(stepLoaded, "b")
+			w.mustChoose(holdfast.ChooseHomeRequest{ServiceID: "web", Node: "b"})
+		},
+		"which agent uses": func(w *world) {
+			w.service("agent", all(reading("data"), func(s *api.ServiceSpec) { s.Mode = globalMode() }))
+		},
 		"has no data to move":  func(w *world) { w.service("web", labelled("holdfast.sticky", "false")) },
 		"down or was removed":  func(w *world) { w.node("a", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN }) },
 		"service web: not fou": func(w *world) { w.removeService("web") },
@@ -193,7 +198,9 @@ func TestRefusedMoves(t *testing.T) {
 	}
 }
 
-func globalMode() *api.ServiceSpec_Global { return &api.ServiceSpec_Global{Global: &api.GlobalService{}} }
+func globalMode() *api.ServiceSpec_Global {
+	return &api.ServiceSpec_Global{Global: &api.GlobalService{}}
+}
 
 func TestMoveOverwritesNothing(t *testing.T) {
 	withVolume(t, 1, plain, func(w *world) {
@@ -233,6 +240,8 @@ func TestHoldStopsOnlyWhatCanStartAgain(t *testing.T) {
 		w.job("job", writing("data"))
 		w.wantNodes("job", "1@a")
 		w.wantRefusal(w.try(stepStop, "a"), "would lose its work")
+		_, err := w.planMove(holdfast.MoveService{Node: "b"})
+		w.wantRefusal(err, "would lose its work")
 		w.removeService("job")
 
 		w.service("agent", all(writing("data"), pinnedTo("a"), image("other:1"), func(s *api.ServiceSpec) { s.Mode = globalMode() }))

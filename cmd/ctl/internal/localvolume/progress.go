@@ -65,11 +65,11 @@ func (p *progress) update(now *holdfast.VolumeProgress) {
 
 	took := time.Since(p.loggedAt)
 	line := cli.Clean(describe(now, float64(now.Bytes-p.last.Bytes)/max(took, time.Second).Seconds()))
-	switch {
-	case p.draw(line + "\n"):
-	case took < logInterval:
+	isDrawn := p.draw(line + "\n")
+	if !isDrawn && took < logInterval {
 		return
-	default:
+	}
+	if !isDrawn {
 		p.env.Notef("%s", line)
 	}
 	p.last, p.loggedAt = *now, time.Now()

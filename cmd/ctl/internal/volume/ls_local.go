@@ -71,7 +71,8 @@ a user or a mark. The command names the nodes that could not be asked, and shows
 		ofCluster := []string{"filter", "selector", "revision", "format", "count", "watch", "sort", "reverse", "any-manager"}
 		ofLocal := []string{"size", "node", "image"}
 		clusterFlag, localFlag := slices.IndexFunc(ofCluster, fs.Changed), slices.IndexFunc(ofLocal, fs.Changed)
-		switch isSelective = clusterFlag >= 0; {
+		isSelective = clusterFlag >= 0
+		switch {
 		case o.local && isSelective:
 			return cli.Usagef("--%s cannot be used with --local", ofCluster[clusterFlag])
 		case o.local:

@@ -106,9 +106,9 @@ func (s *Server) forward(ctx context.Context, peer *stream, e *entry, manager *a
 		begin := &holdfast.ContainerBegin{TaskID: e.task.ID, Operation: e.begin.Operation}
 		go passRequests(&holdfast.ContainerRequest{Begin: begin}, peer, next)
 	}
-	for err == nil {
+	for receive := containers.Responses(next); err == nil; {
 		var response *holdfast.ContainerResponse
-		if response, err = next.Recv(); err != nil {
+		if response, err = receive(); err != nil {
 			break
 		}
 		if err := peer.send(response); err != nil {

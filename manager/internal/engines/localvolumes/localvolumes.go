@@ -79,7 +79,8 @@ func (s *Server) Serve(ctx context.Context, request *holdfast.VolumeOperation, c
 	context.AfterFunc(ctx, func() { o.hold.releaseSources(life) })
 	defer o.hold.releaseAll(life)
 
-	if err = o.perform(ctx); err != nil && ctx.Err() != nil && !o.hold.hasTriedToComplete {
+	err = o.perform(ctx)
+	if err != nil && ctx.Err() != nil && !o.hold.hasTriedToComplete {
 		return context.Cause(ctx)
 	}
 	return err

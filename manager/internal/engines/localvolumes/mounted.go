@@ -123,7 +123,8 @@ func (p *packing) Read(buffer []byte) (n int, err error) {
 	n, err = p.frames.Read(buffer)
 	switch {
 	case errors.Is(err, io.EOF):
-		if p.packed, p.end = p.result(); p.end == nil {
+		p.packed, p.end = p.result()
+		if p.end == nil {
 			p.end = io.EOF
 		}
 	case err != nil:

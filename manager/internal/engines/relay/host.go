@@ -23,7 +23,11 @@ func (h Host) HostRelay(r *holdfast.RelayLaunch, stream holdfast.Relays_HostRela
 	if len(r.Ticket) != len(tunnel.Secret{}) {
 		return errkind.Field("ticket", "has the wrong length")
 	}
-	node := store.Nodes.Get(h.Pool.cfg.Root(), r.NodeID)
+	tx := h.Pool.cfg.Root()
+	if store.Clusters.Get(tx, h.Pool.cfg.ClusterID).GetSpec().DisableExec {
+		return errkind.New(errkind.NotAllowed, "relays are turned off in this cluster")
+	}
+	node := store.Nodes.Get(tx, r.NodeID)
 	if node == nil {
 		return errkind.New(errkind.NotFound, "was removed")
 	}

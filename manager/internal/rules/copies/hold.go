@@ -2,6 +2,7 @@ package copies
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/api"
@@ -129,30 +130,30 @@ func (s step) hold(n *api.Node, name string) error {
 		return err
 	}
 
-	for _, t := range s.guard.Mounting(n.ID, name, true) {
-		if err := s.checkWriter(n, t); err != nil {
-			return err
-		}
+	writers := s.guard.Mounting(n.ID, name, true)
+	if i := slices.IndexFunc(writers, task.Wanted); i >= 0 && s.Step != holdfast.CopiesChange_STOP { // the holder waits for the others
+		return errkind.New(errkind.Refused, "the task %s writes to it", slotName(writers[i])).
+			WithHint("add --stop to stop that task meanwhile, or --live to accept an archive that may be inconsistent")
+	}
+	if err := s.guard.CheckStoppable(n, name); err != nil {
+		return err
 	}
 	return Edit(s.tx, PlaceOf(n), name, func(v *api.LocalVolume) { v.Hold = s.newHold() })
 }
 
-// checkWriter fails unless the hold may stop a task that writes to its volume.
-func (s step) checkWriter(n *api.Node, t *api.Task) error {
-	name := display.ShellWord(store.Nodes.Name(n))
-	service := store.Services.Get(s.tx, t.ServiceID)
-	switch {
-	case !task.Wanted(t): // it is stopping, and the holder waits for that
-		return nil
-	case s.Step != holdfast.CopiesChange_STOP:
-		return errkind.New(errkind.Refused, "the task %s writes to it", slotName(t)).
-			WithHint("add --stop to stop that task meanwhile, or --live to accept an archive that may be inconsistent")
-	case service != nil && servicespec.IsJob(&service.Spec):
-		return errkind.New(errkind.Refused, "the job %s is writing to it, and would lose its work", t.ServiceAnnotations.Name).
-			WithHint("try again when the job has ended")
-	case service == nil, n.Spec.Availability != api.NodeSpec_ACTIVE:
-		return errkind.New(errkind.Refused, "the task %s could not start again on node %s, which takes no tasks", slotName(t), name).
-			WithHint("activate the node first: ctl node activate %s", name)
+// CheckStoppable fails if a hold must not stop the tasks that write to a volume on a node.
+func (g *Guard) CheckStoppable(n *api.Node, name string) error {
+	node := display.ShellWord(store.Nodes.Name(n))
+	for _, t := range g.Mounting(n.ID, name, true) {
+		switch service := store.Services.Get(g.tx, t.ServiceID); {
+		case !task.Wanted(t) || service == nil: // it is stopping anyway
+		case servicespec.IsJob(&service.Spec):
+			return errkind.New(errkind.Refused, "the job %s is writing to it, and would lose its work", t.ServiceAnnotations.Name).
+				WithHint("try again when the job has ended")
+		case n.Spec.Availability != api.NodeSpec_ACTIVE:
+			return errkind.New(errkind.Refused, "the task %s could not start again on node %s, which takes no tasks", slotName(t), node).
+				WithHint("activate the node first: ctl node activate %s", node)
+		}
 	}
 	return nil
 }
