@@ -114,7 +114,7 @@ func (p *passing) passes(name string) bool {
 	return slices.Contains(p.Volumes, name) && !isIncomplete && !slices.ContainsFunc(copies.Named(p.tx, name), isOther)
 }
 
-// passEarlier lets a machine that has joined again take its earlier and incomplete copies along. What it has just inherited is no such copy.
+// passEarlier lets a machine that has joined again take its marked copies along. What it has just inherited is no such copy.
 func (p *passing) passEarlier() error {
 	if p.All || p.to == nil || store.Nodes.Get(p.tx, p.FromNodeID).GetStatus().State == api.NodeStatus_READY {
 		return nil

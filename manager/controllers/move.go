@@ -23,8 +23,8 @@ import (
 // maxTargets is how many nodes a move without a target tries. Each try reads all tasks, under the write lock.
 const maxTargets = 8
 
-// dataMove gives a slot another home together with its volumes. The same code plans the move and completes it, so whatever has changed during
-// the copy is checked again.
+// dataMove gives a slot another home together with its volumes. The same code plans the move and completes it, so whatever has changed
+// during the copy is checked again.
 type dataMove struct {
 	*holdfast.MoveService
 	tx     *store.Tx

@@ -326,7 +326,8 @@ func TestListedVolumeIsPassedOn(t *testing.T) {
 
 func TestHoldOfAWrongClockExpires(t *testing.T) {
 	now := time.Now()
-	for left, want := range map[time.Duration]bool{-time.Hour: true, 0: true, time.Second: false, copies.HoldLifetime: false, time.Hour: true} {
+	cases := map[time.Duration]bool{-time.Hour: true, 0: true, time.Second: false, copies.HoldLifetime: false, time.Hour: true}
+	for left, want := range cases {
 		if got := copies.HasExpired(&api.LocalVolume_Hold{Until: store.Timestamp(now.Add(left))}, now); got != want {
 			t.Errorf("with %v left: got %v", left, got)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -64,7 +65,8 @@ func (s *dataSite) awaitDB() (engine int) {
 		_, wanted := s.sh("ctl service ps db --filter desired-state=running")
 		first, second := s.containersOfDB(0), s.containersOfDB(1)
 		engine = len(second)
-		if held != "" || len(first)+len(second) != 1 || !strings.Contains(strings.Join(strings.Fields(wanted), " "), s.hosts[engine]+" running running") {
+		isWanted := regexp.MustCompile(s.hosts[min(engine, 1)] + " +running +running").MatchString(wanted)
+		if held != "" || len(first)+len(second) != 1 || !isWanted {
 			return fmt.Errorf("it has the containers %v and %v, the holds %q, and the tasks:\n%s", first, second, held, wanted)
 		}
 		return nil

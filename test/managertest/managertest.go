@@ -81,8 +81,8 @@ type Options struct {
 
 	// Managers has the hostnames of the members, the leader first. Only their records exist. The default is one, with the name "manager".
 	Managers []string
-	// Lifelike gives objects IDs of the usual form, engines a version and a platform, and the user the name root. Otherwise, the ID of
-	// a node is its hostname.
+	// Lifelike gives objects IDs of the usual form, engines a version and a platform, one-off commands a supervisor, and the user the name
+	// root. Otherwise, the ID of a node is its hostname.
 	Lifelike bool
 	// Register may add services, such as those that a manager passes on to engines.
 	Register func(grpc.ServiceRegistrar)

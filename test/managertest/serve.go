@@ -73,8 +73,13 @@ func (m *Manager) serve(p *process) {
 		m.options.Register(server)
 	}
 
+	var supervisor dispatcher.SupervisorFunc
+	if m.options.Lifelike {
+		supervisor = func(*api.Node) ([]byte, error) { return []byte("no engine runs it"), nil }
+	}
 	p.dispatcher = dispatcher.New(dispatcher.Config{
-		Store: m.store, ClusterID: ClusterID, HasLeader: yes, Starts: func(context.Context, string) {}, Read: reads.Read,
+		Supervisor: supervisor,
+		Store:      m.store, ClusterID: ClusterID, HasLeader: yes, Starts: func(context.Context, string) {}, Read: reads.Read,
 		Report: func(ctx context.Context, r *holdfast.WorkersReport) error {
 			_, err := p.workers.Load().Report(ctx, r)
 			return err

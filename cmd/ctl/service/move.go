@@ -104,7 +104,7 @@ func (o *moveOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 	return command.PrintChanged(env, kinds.Service(), s)
 }
 
-// resolveSlot returns the service and the slot of SERVICE[.SLOT]. The slot is 0 if there is none. The name of a service can have a dot, too.
+// resolveSlot returns the service and the slot of SERVICE[.SLOT]. The slot is 0 if there is none. A name can have a dot, too.
 func resolveSlot(ctx context.Context, c *client.Client, name string) (s *api.Service, slot uint64, _ error) {
 	s, err := command.ResolveAs[*api.Service](ctx, c, kinds.Service(), name)
 	dot := strings.LastIndexByte(name, '.')

@@ -69,7 +69,9 @@ func (f *files) acceptFor(
 }
 
 // checkVolumes refuses the volumes of a request that only look like those that the user means.
-func (stored specs) checkVolumes(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, external []string) error {
+func (stored specs) checkVolumes(
+	ctx context.Context, env *command.Env, c *client.Client, r *holdfast.DeployRequest, external []string,
+) error {
 	for i := range r.Services {
 		spec := &r.Services[i]
 		if err := volumecheck.CheckOptions(stored.named(spec), spec); err != nil {

@@ -89,7 +89,9 @@ func (c Calls) move(ctx context.Context, r *holdfast.MoveService) (*holdfast.Mov
 }
 
 // call carries out an operation. in may be nil.
-func (c Calls) call(ctx context.Context, o *holdfast.VolumeOperation, in io.Reader, out io.Writer) (results []*holdfast.VolumeResult, _ error) {
+func (c Calls) call(
+	ctx context.Context, o *holdfast.VolumeOperation, in io.Reader, out io.Writer,
+) (results []*holdfast.VolumeResult, _ error) {
 	ctx, cancel := context.WithCancelCause(c.Env.WithoutDefaultTimeout(ctx))
 	defer cancel(nil)
 	shown := newProgress(c.Env)

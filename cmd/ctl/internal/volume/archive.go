@@ -132,7 +132,7 @@ No task starts on the volume until the archive is verified. If that fails, the v
 service is waiting for it, or the manager was lost, it stays marked as incomplete until you load it again or remove it.
 
 ` + localvolume.Needs,
-		Example: "  ctl volume load --node worker-2 shop_data <shop_data.tar\n  gunzip -c uploads.tar.gz | ctl volume load --node worker-2 uploads",
+		Example: "  ctl volume load --node worker-2 shop_data <shop_data.tar\n  zcat uploads.tar.gz | ctl volume load --node worker-2 uploads",
 		Args:    usage.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&node, "node", "", "the `NODE` that gets the volume")

@@ -42,8 +42,8 @@ type engineVolume struct {
 }
 
 func (v engineVolume) isLocal() bool {
-	driver := &api.Driver{Name: v.Driver, Options: v.Options}
-	return task.IsLocalVolume(&api.Mount{Type: api.Mount_VOLUME, Source: v.Name, VolumeOptions: &api.Mount_VolumeOptions{DriverConfig: driver}})
+	options := &api.Mount_VolumeOptions{DriverConfig: &api.Driver{Name: v.Driver, Options: v.Options}}
+	return task.IsLocalVolume(&api.Mount{Type: api.Mount_VOLUME, Source: v.Name, VolumeOptions: options})
 }
 
 // engineContainer is a container in an engine's list.
@@ -85,7 +85,8 @@ func engineNode(tx store.ReadTx, nodeID string) (*api.Node, error) {
 	case n == nil:
 		return nil, errcode.NotFound.New().On(store.Nodes.Noun(), nodeID)
 	case !kinds.IsWorker(n):
-		return nil, errkind.New(errkind.Refused, "is a manager without an engine, so it has no volumes").On(store.Nodes.Noun(), store.Nodes.Name(n))
+		return nil, errkind.New(errkind.Refused, "is a manager without an engine, so it has no volumes").
+			On(store.Nodes.Noun(), store.Nodes.Name(n))
 	}
 	return n, nil
 }
@@ -143,7 +144,7 @@ func (h *host) has(ctx context.Context, name string) (bool, error) {
 	case errkind.Is(err, errkind.NotFound):
 		return false, nil
 	case err == nil && !v.isLocal():
-		return false, errkind.New(errkind.Refused, "is not a local volume on node %s, but belongs to a plugin, a network share or a tmpfs", h.name).
+		return false, errkind.New(errkind.Refused, "is not a local volume on node %s, but a plugin's, a network share or a tmpfs", h.name).
 			On("volume", name)
 	}
 	return err == nil, err

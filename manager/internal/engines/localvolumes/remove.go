@@ -43,7 +43,8 @@ func (o *operation) remove(ctx context.Context, v holdfast.NodeVolume) error {
 	if err := h.remove(ctx, v.Name); err != nil || !copies.AreRecorded(tx) {
 		return err
 	}
-	_, err = o.hold.change(ctx, &holdfast.CopiesChange{Step: holdfast.CopiesChange_REMOVED, Volumes: []holdfast.NodeVolume{v}, AsOf: tx.Revision()})
+	removed := &holdfast.CopiesChange{Step: holdfast.CopiesChange_REMOVED, Volumes: []holdfast.NodeVolume{v}, AsOf: tx.Revision()}
+	_, err = o.hold.change(ctx, removed)
 	return err
 }
 

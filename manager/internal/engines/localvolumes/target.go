@@ -50,7 +50,8 @@ func (o *operation) load(ctx context.Context, v holdfast.NodeVolume) (err error)
 		return err
 	}
 
-	if _, err := o.hold.complete(ctx, &holdfast.CopiesChange{Step: holdfast.CopiesChange_LOADED, Volumes: to.volumes, Image: image}); err != nil {
+	loaded := &holdfast.CopiesChange{Step: holdfast.CopiesChange_LOADED, Volumes: to.volumes, Image: image}
+	if _, err := o.hold.complete(ctx, loaded); err != nil {
 		return err
 	}
 	return o.reportCopy(v.Name, unpacked)
@@ -62,7 +63,7 @@ func (o *operation) reportCopy(volume string, r volumecall.Result) error {
 
 // prepareTarget creates the volumes that are missing, and deletes what an earlier attempt has left. tx is from before the engine was asked
 // about them. After a success, the caller must call discardUnlessComplete.
-func (o *operation) prepareTarget(ctx context.Context, tx store.ReadTx, h *host, mounts []*api.Mount, purpose string) (_ *target, err error) {
+func (o *operation) prepareTarget(ctx context.Context, tx store.ReadTx, h *host, mounts []*api.Mount, purpose string) (*target, error) {
 	to := &target{}
 	for _, m := range mounts {
 		if !task.IsLocalVolume(m) {
@@ -79,6 +80,7 @@ func (o *operation) prepareTarget(ctx context.Context, tx store.ReadTx, h *host,
 	}
 
 	// Even a new volume may have data, if its options name a directory or a device.
+	var err error
 	if to.mounted, err = o.mount(ctx, o.life, h, mounts); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func (r *Relay) Context() context.Context { return r.ctx }
 // ContainerName returns the name of the relay's container on its node.
 func (r *Relay) ContainerName() string { return Name + "." + r.launched.taskID }
 
-// ImageID asks the engine for the ID of the relay's image, with which another relay needs no registry. Engines do not report it by themselves.
+// ImageID asks the engine for the ID of the relay's image, with which another relay needs no registry. No status has it.
 func (r *Relay) ImageID(ctx context.Context) (string, error) {
 	at := &url.URL{Scheme: "http", Host: "engine", Path: "/containers/" + r.ContainerName() + "/json"}
 	reply, err := r.RoundTrip((&http.Request{URL: at, Header: http.Header{}}).WithContext(ctx))

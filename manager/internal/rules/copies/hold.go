@@ -18,8 +18,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// HoldLifetime is how long a hold lasts without a renewal. Only the return of the tasks depends on a clock: whatever completes a copy checks
-// in its own transaction that the hold is still stored.
+// HoldLifetime is how long a hold lasts without a renewal. Only the return of the tasks depends on a clock: whatever completes a copy
+// checks in its own transaction that the hold is still stored.
 const HoldLifetime = 30 * time.Second
 
 // Held returns the records that have a hold.
@@ -40,7 +40,7 @@ func Obstacle(v *api.LocalVolume, writes bool) string {
 	case v.GetHold() != nil && (writes || v.Incomplete):
 		return fmt.Sprintf("the volume %s on node %s is being %s", v.Annotations.Name, kinds.NodeOfCopy(v), v.Hold.Purpose)
 	case v.GetIncomplete():
-		return fmt.Sprintf("the volume %s on node %s is incomplete, because a copy into it has failed; repeat that copy, or remove the volume: %s",
+		return fmt.Sprintf("the volume %s on node %s is incomplete, because a copy into it has failed; repeat that copy, or remove it: %s",
 			v.Annotations.Name, kinds.NodeOfCopy(v), RemoveCommand(v.Annotations.Name, kinds.NodeOfCopy(v)))
 	}
 	return ""

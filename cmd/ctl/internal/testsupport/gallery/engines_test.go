@@ -8,7 +8,6 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc"
 
@@ -49,15 +48,29 @@ func (e *engines) SubscribeLogs(r *api.SubscribeLogsRequest, stream api.Logs_Sub
 
 		isSelected := task.Running(t) || (task.Ended(t) && (len(r.Selector.TaskIDs) > 0 || t.JobIteration != nil))
 		isNew := r.Options.Since == nil || r.Options.Since.Compare(t.Meta.CreatedAt) <= 0
-		hasContainer := !strings.HasPrefix(t.Status.Err, supervised.Unavailable)
-		if isSelected && isNew && hasContainer && err == nil {
-			err = stream.Send(&api.SubscribeLogsMessage{Messages: []api.LogMessage{{
-				Context: api.LogContext{ServiceID: t.ServiceID, NodeID: t.NodeID, TaskID: t.ID}, Timestamp: t.Meta.CreatedAt,
-				Stream: api.LogStreamStdout, Data: []byte(line),
-			}}})
+		if isSelected && isNew && err == nil {
+			err = stream.Send(&api.SubscribeLogsMessage{Messages: logOf(t, line, r.Options.Tail)})
 		}
 	}
 	return err
+}
+
+// logOf returns the log of a task that has printed a line. That of a one-off command ends with the summary of its supervisor.
+func logOf(t *api.Task, line string, tail int64) []api.LogMessage {
+	output := api.LogMessage{
+		Context: api.LogContext{ServiceID: t.ServiceID, NodeID: t.NodeID, TaskID: t.ID}, Timestamp: t.Meta.CreatedAt,
+		Stream: api.LogStreamStdout, Data: []byte(line),
+	}
+	if t.Spec.GetContainer().Labels[supervised.Label] == "" {
+		return []api.LogMessage{output}
+	}
+
+	summary := output
+	summary.Stream, summary.Data = api.LogStreamStderr, []byte(supervised.Summary{Stdout: int64(len(line))}.Line(t.ServiceID))
+	if tail < 0 {
+		return []api.LogMessage{summary}
+	}
+	return []api.LogMessage{output, summary}
 }
 
 func (e *engines) Open(stream holdfast.Containers_OpenServer) error {

@@ -217,7 +217,7 @@ func (s site) maintain() {
 	s.read(1, "node diff host10", "diff --from 1m")
 
 	s.change(0, "node drain --yes host4", "node activate host4", "service rebalance shop_web", "service home --accept shop_db")
-	s.change(0, "service move --dry-run shop_db --to host2", "service move -d shop_db --to host2")
+	s.change(0, "service move --dry-run shop_db --to host2", "service move shop_db --to host2")
 	s.change(0, "volume load --node host1 shop_data", "volume rm --yes --node host1 shop_data")
 	s.change(0, "volume save --stop shop_data >$DIR/shop_data.tar")
 	s.change(0, "cluster update --history-age 30d --task-history-limit 3", "volume update --availability drain archive")
