@@ -356,7 +356,7 @@ func TestUpdateMustNotExcludeAHome(t *testing.T) {
 			})
 			return err
 		}
-		if err := try(pinnedTo("b")); !errkind.Is(err, errkind.Refused) || !strings.Contains(errkind.Hint(err), "service home --accept") {
+		if err := try(pinnedTo("b")); !errkind.Is(err, errkind.Refused) || !strings.Contains(errkind.Hint(err), "service move --to") {
 			t.Errorf("got %v", err)
 		}
 

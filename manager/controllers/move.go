@@ -35,6 +35,7 @@ type dataMove struct {
 	from    *api.SlotHome
 	slots   []*resident // the first is the one that was asked for
 	volumes []string
+	oneOffs []*resident // the one-off commands on the volumes, which are pinned to the old node
 }
 
 // moveWithData writes a move, as if its volumes had been copied. The caller discards the transaction unless the change has a hold.
@@ -101,6 +102,11 @@ func (m *dataMove) findSlot() (*resident, error) {
 			WithHint("to move its tasks, change its constraints, or drain their node")
 	}
 
+	if servicelabel.IsOneOff(&m.service.Spec) {
+		return nil, errkind.New(errkind.Refused, "is a one-off command, which cannot move").
+			WithHint("wait until it has ended, or stop it: ctl service rm %s", m.quotedName())
+	}
+
 	slots := slices.DeleteFunc(residentsOf(m.tx, m.service), func(r *resident) bool { return m.Slot != 0 && r.slot != m.Slot })
 	if occupied := slices.DeleteFunc(slices.Clone(slots), func(r *resident) bool { return r.current == nil }); len(occupied) == 1 {
 		slots = occupied // the others were scaled away
@@ -136,6 +142,10 @@ func (m *dataMove) gather(first *resident) {
 			if !r.has(m.volumes[i]) {
 				return false
 			}
+			if servicelabel.IsOneOff(&r.service.Spec) {
+				m.oneOffs = append(m.oneOffs, r)
+				return true
+			}
 			if r.service.ID == m.service.ID {
 				r.service = m.service
 			}
@@ -168,6 +178,9 @@ func (m *dataMove) checkSource() error {
 			return errkind.New(errkind.Refused, "node %s has only an earlier copy of the volume %s", node, name).
 				WithHint("to see where its data is: ctl service home %s", m.quotedName())
 		}
+		if v.GetHold() == nil && slices.ContainsFunc(m.volumes, m.holdsSource) {
+			return errkind.New(errkind.Refused, "has got the volume %s during the copy", name).WithHint("try again")
+		}
 		if err := cmp.Or(m.checkHold(v), copies.CheckComplete(v), m.view.CheckStoppable(n, name)); err != nil {
 			return errkind.Naming(err, "volume", name)
 		}
@@ -184,6 +197,10 @@ func (m *dataMove) checkSource() error {
 		}
 	}
 	return nil
+}
+
+func (m *dataMove) holdsSource(volume string) bool {
+	return copies.CheckHeld(copies.Get(m.tx, m.from.NodeID, volume), m.holdID) == nil
 }
 
 // checkHold fails unless a volume is free to be held, or has the hold of the move that is being completed.
@@ -252,7 +269,7 @@ func (m *dataMove) checkTarget(to *api.SlotHome) (constrained []*api.Service, _ 
 				WithHint("choose another node")
 		}
 		if hasData := v.GetEarlier() || len(v.GetWriters()) > 0; hasData && !v.Incomplete {
-			return nil, copies.ErrOtherData(name, node)
+			return nil, copies.ErrOtherData(name, node, v.Earlier)
 		}
 		if err := m.checkHold(v); err != nil {
 			return nil, errkind.Naming(err, "volume", name)
@@ -285,6 +302,16 @@ func (m *dataMove) write(plan *holdfast.MovePlan, to *api.SlotHome, constrained 
 			return err
 		}
 		if err := copies.Edit(m.tx, m.from, name, func(v *api.LocalVolume) { v.Hold, v.Earlier = nil, true }); err != nil {
+			return err
+		}
+	}
+
+	// A command that is waiting for the hold would start on the earlier copy. One that runs only reads, and may finish there.
+	for _, o := range m.oneOffs {
+		if o.current != nil && task.HasBegunRun(o.service, o.current) {
+			continue
+		}
+		if _, err := rules.RemoveService(m.tx, o.service.ID); err != nil {
 			return err
 		}
 	}

@@ -158,6 +158,29 @@ func TestMoveTakesAllUsersAlong(t *testing.T) {
 	})
 }
 
+// A one-off command is pinned to the old node. It must neither block a move, nor write to the copy that was left.
+func TestMoveBesideOneOffCommands(t *testing.T) {
+	withVolume(t, 1, plain, func(w *world) {
+		oneOff := all(writing("data"), pinnedTo("a"), labelled("holdfast.one-off", "web"))
+		w.exit["ends"] = api.TaskState_COMPLETE
+		w.job("ended", all(oneOff, reading("data"), image("ends")))
+		w.pass(time.Minute)
+
+		w.take(stepFill, "b")
+		w.take(stepStop, "a")
+		w.job("waiting", oneOff)
+		w.settle()
+		if err := w.completeMove(holdfast.MoveService{}); err != nil {
+			w.t.Fatal(err)
+		}
+		w.wantNodes("web", "1@b")
+		w.wantNodes("waiting", "")
+		if users := copies.NewUsers(w.store.Root()).Of("a", "data"); len(users) > 0 {
+			w.t.Errorf("the earlier copy is used by %v", users)
+		}
+	})
+}
+
 func TestRefusedMoves(t *testing.T) {
 	withBind := func(s *api.ServiceSpec) {
 		c := s.Task.GetContainer()
@@ -173,7 +196,7 @@ func TestRefusedMoves(t *testing.T) {
 		"which is down":      func(w *world) { w.node("b", func(n *api.Node) { n.Status.State = api.NodeStatus_DOWN }) },
 		"which is drained":   func(w *world) { w.node("b", func(n *api.Node) { n.Spec.Availability = api.NodeSpec_DRAIN }) },
 		"excluded by":        func(w *world) { w.service("backup", all(reading("data"), pinnedTo("a"))) },
-		"lost its hold":      func(w *world) { w.service("web", secondVolume) },
+		"during the copy":    func(w *world) { w.service("web", secondVolume) },
 		"/srv of task web.1": func(w *world) { w.service("web", withBind) },
 		"on node b already": func(w *world) {
 			w.take(stepLoaded, "b")

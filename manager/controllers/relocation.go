@@ -8,7 +8,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/controllers/internal/placement"
 	"holdfast/manager/controllers/internal/reconcile"
@@ -53,6 +55,9 @@ func newResident(s *api.Service, slot uint64) *resident {
 // residentsAt returns the slots of all services whose home is a node.
 func residentsAt(tx store.ReadTx, nodeID string) (all []*resident) {
 	for _, s := range find(tx, store.Services, store.All()) {
+		if servicelabel.IsOneOff(&s.Spec) && !servicespec.JobRuns(s) { // it never runs again
+			continue
+		}
 		all = append(all, slices.DeleteFunc(residentsOf(tx, s), func(r *resident) bool { return r.home.GetNodeID() != nodeID })...)
 	}
 	return all

@@ -43,8 +43,8 @@ func checkHomesStay(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) error
 		name := old.Spec.Annotations.Name
 		return errkind.New(errkind.Refused, "the new placement excludes node %s, where task %d has %s", nodeName(n), home.Slot,
 			localdata.Volumes(&old.Spec)).On(store.Services.Noun(), name).
-			WithHint("if the data is only a cache, add the label holdfast.sticky=false; otherwise copy it, and move the task first: "+
-				"ctl service home --accept --node NODE --constraint-rm OLD --constraint-add NEW %s", display.ShellWord(name))
+			WithHint("if the task has moved, correct the constraint; if its data is only a cache, add the label holdfast.sticky=false; "+
+				"otherwise move it: ctl service move --to NODE --constraint-rm OLD --constraint-add NEW %s", display.ShellWord(name))
 	}
 	return nil
 }

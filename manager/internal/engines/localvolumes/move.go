@@ -11,6 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/terminal/display"
 	"holdfast/manager/internal/engines/relay/volumecall"
+	"holdfast/manager/state/store"
 )
 
 // move gives a slot another home, with its volumes.
@@ -28,8 +29,23 @@ func (o *operation) move(ctx context.Context, r *holdfast.MoveService) error {
 		return errkind.New(errkind.Refused, "%s, which the request does not allow", plan.LeftBehind[0]).WithHint("set leave_data")
 	}
 
+	tx, err := o.read(ctx)
+	if err != nil {
+		return err
+	}
+	if first := store.Services.Get(tx, r.ServiceID); o.request.Image == "" && first != nil { // a sticky service may have no volume
+		o.request.Image, o.request.PullOptions = first.Spec.Task.GetContainer().GetImage(), first.Spec.Task.GetContainer().GetPullOptions()
+	}
+	h, err := o.reach(ctx, o.life, tx, plan.ToNodeID)
+	if err != nil {
+		return err
+	}
+	if err := o.checkCanStart(ctx, tx, h, plan.Moves); err != nil {
+		return err
+	}
+
 	if len(plan.Volumes) > 0 {
-		source, to, sizes, err := o.prepareMove(ctx, r, plan)
+		source, to, sizes, err := o.prepareMove(ctx, r, plan, h)
 		if to != nil {
 			defer o.discardUnlessComplete(to)
 		}
@@ -52,7 +68,7 @@ func (o *operation) move(ctx context.Context, r *holdfast.MoveService) error {
 
 // prepareMove does all that it can while the tasks still run. It may return a target together with an error.
 func (o *operation) prepareMove(
-	ctx context.Context, r *holdfast.MoveService, plan *holdfast.MovePlan,
+	ctx context.Context, r *holdfast.MoveService, plan *holdfast.MovePlan, target *host,
 ) (source *mounted, to *target, sizes []volumecall.Result, _ error) {
 	tx, err := o.read(ctx)
 	if err != nil {
@@ -71,15 +87,12 @@ func (o *operation) prepareMove(
 		sizes, err = source.measureAll(ctx)
 		return err
 	})
-	h, err := o.reach(ctx, o.life, tx, plan.ToNodeID, plan.Volumes...)
-	if err == nil {
-		var mounts []*api.Mount
-		for _, name := range plan.Volumes {
-			mounts = append(mounts, targetMount(tx, h.node, name, r.ServiceID))
-		}
-		to, err = o.prepareTarget(ctx, tx, h, mounts, "filled by a move")
+	var mounts []*api.Mount
+	for _, name := range plan.Volumes {
+		mounts = append(mounts, targetMount(tx, target.node, name, r.ServiceID))
 	}
-	if err = cmp.Or(both.Wait(), err); err != nil {
+	to, err = o.prepareTarget(ctx, tx, target, mounts, "filled by a move")
+	if err := cmp.Or(both.Wait(), err); err != nil {
 		return nil, to, nil, err
 	}
 	return source, to, sizes, checkRoom(ctx, to, sizes)
@@ -123,7 +136,7 @@ func checkRoom(ctx context.Context, to *target, sizes []volumecall.Result) error
 
 // copyAll stops the writers of a source, and copies its volumes.
 func (o *operation) copyAll(ctx context.Context, source *mounted, to *target, sizes []volumecall.Result) error {
-	if err := o.quiesce(ctx, source, true, "moved to node "+to.host.name); err != nil {
+	if err := o.quiesce(ctx, source, true, "moved"); err != nil {
 		return err
 	}
 	for i := range source.volumes {

@@ -67,7 +67,7 @@ func (o *operation) mountSource(ctx context.Context, h *host, volumes []string) 
 		if err := h.mustHave(ctx, name); err != nil {
 			return nil, err
 		}
-		mounts = append(mounts, &api.Mount{Source: name, Readonly: true})
+		mounts = append(mounts, &api.Mount{Type: api.Mount_VOLUME, Source: name, Readonly: true})
 	}
 	return o.mount(ctx, ctx, h, mounts)
 }

@@ -17,6 +17,12 @@ const hintSSH = "use the node's own engine instead: ssh NODE docker exec -it CON
 func (l launch) failure(s *api.TaskStatus) error {
 	code := s.GetContainer().GetExitCode()
 	switch {
+	case len(l.volumes) > 0 && code != tunnel.ExitUnreachable:
+		return errkind.New(errkind.Refused, "its engine refuses a mount: %s", cmp.Or(s.Err, s.Message)).
+			WithHint("create the directory or the device on that node, and check its disk")
+	case strings.Contains(s.Err, "No such image"):
+		return errkind.New(errkind.Refused, "lacks the image %s, in which the relay was to run, and cannot pull it", l.image.reference).
+			WithHint("load the image on that node, or check the registry and its credentials")
 	case code == tunnel.ExitNoEngine, strings.Contains(s.Err, "bind source path does not exist"), strings.Contains(s.Err, "absolute path"):
 		return errkind.New(errkind.Refused, "the engine's socket is not at %s", socketOf(l.node)).
 			WithHint("set the socket's path: ctl node update --label-add %s=PATH %s", SocketLabel, display.ShellWord(kinds.Node().Name(l.node)))

@@ -38,11 +38,12 @@ func giveVolumes(c *api.ContainerSpec, dir string, volumes []*api.Mount) {
 
 	c.Mounts = nil
 	for i, v := range volumes {
-		c.Mounts = append(c.Mounts, &api.Mount{
-			Type: api.Mount_VOLUME, Source: v.Source, Target: path.Join(dir, volumecall.DirOf(i)), Readonly: v.Readonly,
-			VolumeOptions: &api.Mount_VolumeOptions{
+		m := &api.Mount{Type: v.Type, Source: v.Source, Target: path.Join(dir, volumecall.DirOf(i)), Readonly: v.Readonly}
+		if v.Type == api.Mount_VOLUME {
+			m.VolumeOptions = &api.Mount_VolumeOptions{
 				Nocopy: true, Labels: v.VolumeOptions.GetLabels(), DriverConfig: v.VolumeOptions.GetDriverConfig(),
-			},
-		})
+			}
+		}
+		c.Mounts = append(c.Mounts, m)
 	}
 }

@@ -191,7 +191,7 @@ func (s step) fill(n *api.Node, name string) error {
 	// After a restore, the copy that the mark is about may have been completed, and used for weeks.
 	isOwnRemainder := old.GetIncomplete() && old.FilledSince != 0 && !s.tx.Inherited(old.FilledSince)
 	if s.Replaces && !isOwnRemainder {
-		return ErrOtherData(name, store.Nodes.Name(n))
+		return ErrOtherData(name, store.Nodes.Name(n), old.GetEarlier())
 	}
 
 	return Edit(s.tx, PlaceOf(n), name, func(v *api.LocalVolume) {
@@ -200,8 +200,12 @@ func (s step) fill(n *api.Node, name string) error {
 }
 
 // ErrOtherData returns the refusal to overwrite a volume.
-func ErrOtherData(name, node string) error {
-	return errkind.New(errkind.Refused, "node %s has other data in a volume with this name", node).On("volume", name).
+func ErrOtherData(name, node string, isEarlier bool) error {
+	what := "in a volume with this name"
+	if isEarlier {
+		what += ": an earlier copy, which its tasks have left"
+	}
+	return errkind.New(errkind.Refused, "node %s has other data %s", node, what).On("volume", name).
 		WithHint("if you no longer need that data, delete it: %s", RemoveCommand(name, node))
 }
 

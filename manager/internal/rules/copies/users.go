@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/rules/validate"
 	"holdfast/manager/state/store"
@@ -66,7 +67,7 @@ func (u *Users) read() map[copyKey][]string {
 				add(t.NodeID, t)
 			}
 		}
-		if !localdata.HasHomes(&s.Spec) {
+		if !localdata.HasHomes(&s.Spec) || servicelabel.IsOneOff(&s.Spec) {
 			continue
 		}
 
