@@ -123,7 +123,13 @@ func TestLocalVolumes(t *testing.T) {
 	}
 	s.expect("ctl volume rm --node "+b+" data copy", 0, "")
 
-	s.expect("ctl node drain --move-data "+s.engines[0].node(), 0, "Moved 1 task")
+	s.checkUnstartableMoves()
+
+	drain := "ctl node drain --move-data " + s.engines[0].node()
+	s.expect("ctl service create -d --name gone --constraint node.hostname=="+a+" --mount source=left,target=/d "+s.image+" idle", 0, "")
+	s.eventually("ctl local-volume ls -o name", 0, "left")
+	s.expect("ctl service rm gone; "+drain, 2, "the volume left stays on node "+a)
+	s.expect(drain+" --yes=leave-data", 0, "Moved 1 task")
 	s.runsOn(1)
 	s.wantFiles(0, "data")
 	s.wantFiles(1, "data")
@@ -137,6 +143,19 @@ func TestLocalVolumes(t *testing.T) {
 
 	s.expect("ctl cluster update --exec=false", 0, "")
 	s.expect("ctl volume save --live data >data.tar", 4, "turned off")
+}
+
+// checkUnstartableMoves checks that no task is stopped for a node that would reject it.
+func (s *dataSite) checkUnstartableMoves() {
+	for want, rest := range map[string]string{
+		"lacks the image":        "localhost:1/elsewhere:1",
+		"engine refuses a mount": "--mount type=bind,readonly,source=/no/such/directory,target=/etc/app " + s.image,
+	} {
+		s.expect("ctl service create -d --name stuck --resolve-image never --replicas 0 --mount source=stuck,target=/data "+rest, 0, "")
+		s.expect("ctl service home -d --yes --accept --node "+s.hosts[0]+" stuck", 0, "")
+		s.expect("ctl service move stuck --to "+s.hosts[1], 6, want)
+		s.expect("ctl service rm stuck && ctl local-volume rm stuck", 0, "")
+	}
 }
 
 // The steps of a move that can be seen from outside. Each function returns while the move is in its step.

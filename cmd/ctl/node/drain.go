@@ -43,7 +43,8 @@ A task cannot leave the node that has its local volumes. The command names such 
 until the node is active again. --yes does that, and --deadline and --force stop them together with all others.
 
 --move-data first moves each such task with its volumes, as "ctl service move" does, to the eligible node with the fewest
-tasks. That includes jobs and stopped services. If a move fails, the nodes are not drained.
+tasks. That includes jobs and stopped services. If a move fails, the nodes are not drained. The command asks first if data
+would stay behind: bind mounts, anonymous volumes, and the volumes of global and removed services.
 
 If there is no progress for twice the --timeout, the command reports what is blocking the tasks, and fails. While an
 engine is working on a task, the limit is 10 times the --timeout. The nodes stay drained even if the command fails.

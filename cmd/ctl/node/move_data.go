@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"holdfast/api"
@@ -11,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 )
 
 // moveData moves all slots whose home is one of some nodes, with their volumes. It comes before the drain, because a task whose move fails
@@ -31,7 +33,16 @@ func moveData(ctx context.Context, env *command.Env, c *client.Client, names []s
 	if err != nil {
 		return err
 	}
-	ctx, cancel, err := env.Agree(ctx, localvolume.Question(plans...))
+	question := localvolume.Question(plans...)
+	for _, id := range nodeIDs {
+		staying, err := unmovedData(ctx, c, id, plans)
+		if err != nil {
+			return err
+		}
+		question.Causes = append(question.Causes, staying...)
+	}
+	question.WayOut = "to copy a volume yourself, use ctl volume save and ctl volume load"
+	ctx, cancel, err := env.Agree(ctx, question)
 	defer cancel()
 	if err != nil {
 		return err
@@ -43,13 +54,13 @@ func moveData(ctx context.Context, env *command.Env, c *client.Client, names []s
 			return err
 		}
 		calls.Note(planned)
-		starting, err := calls.Move(ctx, r, planned)
+		moved, err := calls.Move(ctx, r, planned)
 		if err != nil {
 			return err
 		}
 
 		// The next task may be a replica of this one, and the two must not be down at the same time.
-		if err := rollout.UntilRunning(env.WithoutDefaultTimeout(ctx), env, c, starting); err != nil {
+		if err := moved.Conclude(rollout.UntilRunning(env.WithoutDefaultTimeout(ctx), env, c, moved.Starting)); err != nil {
 			return err
 		}
 	}
@@ -82,3 +93,47 @@ func planMoves(
 	}
 	return requests, plans, nil
 }
+
+// unmovedData describes the data on a node that belongs to no slot with a home, and that no move takes along. The user may be about to
+// discard the machine.
+func unmovedData(ctx context.Context, c *client.Client, nodeID string, plans []*holdfast.MovePlan) (lines []string, _ error) {
+	onNode := holdfast.Selector{NodeIDs: []string{nodeID}}
+	records, err := command.FindAs[*api.LocalVolume](ctx, c, kinds.LocalVolume(), onNode)
+	if err != nil {
+		return nil, err
+	}
+	plans = slices.DeleteFunc(slices.Clone(plans), func(p *holdfast.MovePlan) bool { return p.FromNodeID != nodeID })
+	for _, v := range records {
+		moves := slices.ContainsFunc(plans, func(p *holdfast.MovePlan) bool { return slices.Contains(p.Volumes, v.Annotations.Name) })
+		if !moves && hasData(v) {
+			lines = append(lines, fmt.Sprintf("the volume %s stays on node %s, because only a global service uses it, or none",
+				v.Annotations.Name, kinds.NodeOfCopy(v)))
+		}
+	}
+
+	tasks, err := command.FindAs[*api.Task](ctx, c, kinds.Task(), onNode)
+	for _, t := range tasks {
+		isPlanned := slices.ContainsFunc(plans, func(p *holdfast.MovePlan) bool {
+			return slices.ContainsFunc(p.Moves, func(m *holdfast.HomeMove) bool { return m.ServiceID == t.ServiceID && m.Slot == t.Slot })
+		})
+		if task.Live(t) && t.Slot != 0 && !isPlanned { // the task of a global service does not start elsewhere
+			lines = append(lines, unnamedData(t)...)
+		}
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines), err
+}
+
+// unnamedData describes the bind mounts and the anonymous volumes to which a task can write.
+func unnamedData(t *api.Task) (lines []string) {
+	for _, m := range t.Spec.GetContainer().GetMounts() {
+		isAnonymous := m.GetType() == api.Mount_VOLUME && m.Source == ""
+		if (isAnonymous || m.GetType() == api.Mount_BIND) && !m.GetReadonly() {
+			lines = append(lines, fmt.Sprintf("the files in %s of task %s.%d are not copied", m.GetTarget(), t.ServiceAnnotations.Name, t.Slot))
+		}
+	}
+	return lines
+}
+
+// hasData reports whether a record is that of a current copy which was written.
+func hasData(v *api.LocalVolume) bool { return len(v.Writers) > 0 && !v.Earlier && !v.Incomplete }

@@ -60,6 +60,14 @@ func settleData(ctx context.Context, env *command.Env, c *client.Client, id stri
 	}
 	data, _ := dataOn(ctx, c, id) // the node is gone in any case, and the tasks say why they wait
 	noteWaiting(env, data.GetStaying())
+
+	records, _ := command.FindAs[*api.LocalVolume](ctx, c, kinds.LocalVolume(), holdfast.Selector{NodeIDs: []string{id}})
+	for _, v := range records {
+		waitsForIt := func(m *holdfast.HomeMove) bool { return slices.Contains(m.Volumes, v.Annotations.Name) }
+		if hasData(v) && !slices.ContainsFunc(data.GetStaying(), waitsForIt) {
+			env.Notef("warning: the machine still has the volume %s, which was not moved; keep its disk if you need that", v.Annotations.Name)
+		}
+	}
 	return nil
 }
 

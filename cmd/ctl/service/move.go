@@ -23,6 +23,7 @@ type moveOptions struct {
 	request holdfast.MoveService
 	image   *api.ContainerSpec
 	wait    rollout.Wait
+	moved   *localvolume.Moved // nil until the data has moved
 }
 
 func newMove(env *command.Env) *cobra.Command {
@@ -30,14 +31,16 @@ func newMove(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "move [flags] SERVICE[.SLOT]",
 		Short: "Move a task to another node, with its local volumes",
-		Long: `Move a task to another node, with its local volumes. The command checks the constraints, the reservations and the free
-disk space, stops the task, copies and verifies the volumes, and waits until the task runs on the new node.
+		Long: `Move a task to another node, with its local volumes. The command checks the constraints, the reservations, the image, the
+bind mounts and the free disk space. It then stops the task, copies and verifies the volumes, and waits until the task
+runs on the new node.
 
 All tasks that use those volumes move too. A running job is never stopped. Bind mounts are not copied, so the command
 asks first if a task can write to one. Anonymous volumes and caches start empty.
 
-The old node keeps its volumes as earlier copies. If the move fails or is interrupted, the task starts there again by
-itself. A move never overwrites data on the new node, except what an interrupted move has left.
+The old node keeps its volumes as earlier copies. If the copy fails or is interrupted, the task starts there again by
+itself. If the task fails on the new node, the command prints the way back. A move never overwrites data on the new node,
+except what an interrupted move has left.
 
 ` + localvolume.Needs,
 		Example: `  ctl service move db --to worker-2
@@ -49,14 +52,21 @@ itself. A move never overwrites data on the new node, except what an interrupted
 			}
 			return nil
 		}),
-		RunE: o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) }),
+	}
+	moveAndWait := o.wait.Run(env, func(ctx context.Context, c *client.Client, args []string) error { return o.run(ctx, env, c, args[0]) })
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := moveAndWait(cmd, args)
+		if o.moved == nil {
+			return err
+		}
+		return o.moved.Conclude(err)
 	}
 
 	fs := cmd.Flags()
 	fs.StringVar(&o.request.Node, "to", "", "the `NODE` that becomes the task's home")
 	fs.StringArrayVar(&o.request.AddConstraints, "constraint-add", nil, "add a placement `CONSTRAINT` to the service in the same step")
 	fs.StringArrayVar(&o.request.RemoveConstraints, "constraint-rm", nil, "remove a placement `CONSTRAINT` from the service in the same step")
-	fs.BoolVar(&o.request.DryRun, "dry-run", false, "only show what would move; this does not check the disks")
+	fs.BoolVar(&o.request.DryRun, "dry-run", false, "only show what would move; this does not ask the nodes")
 	o.image = localvolume.AddImageFlag(fs)
 	env.AddYes(fs, localvolume.AskLeaveData)
 	o.wait.AddFlag(fs)
@@ -94,11 +104,11 @@ func (o *moveOptions) run(ctx context.Context, env *command.Env, c *client.Clien
 	if err != nil {
 		return err
 	}
-	starting, err := calls.Move(ctx, r, planned)
+	o.moved, err = calls.Move(ctx, r, planned)
 	if err != nil {
 		return err
 	}
-	for _, id := range starting {
+	for _, id := range o.moved.Starting {
 		o.wait.For(id)
 	}
 	return command.PrintChanged(env, kinds.Service(), s)

@@ -128,7 +128,7 @@ func (c Calls) call(
 
 // explain replaces the hints that are meant for commands in containers.
 func explain(err error) error {
-	if e, ok := errors.AsType[*errkind.Error](err); ok && e.Hint == containers.HintLost {
+	if e, ok := errors.AsType[*errkind.Error](err); ok && (e.Hint == containers.HintLost || e.Kind == errkind.Canceled) {
 		return e.WithHint("tasks that were stopped start again by themselves, on complete data; to see where that is: ctl volume ls --local")
 	}
 	return err

@@ -2,14 +2,17 @@ package localvolume
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
 
@@ -46,41 +49,79 @@ func (c Calls) Note(p *holdfast.MovePlan) {
 	}
 }
 
-// Move carries out a move, to whose Question the user has agreed. It returns the IDs of the services whose tasks start on the new node.
-func (c Calls) Move(ctx context.Context, r *holdfast.MoveService, planned *holdfast.MovePlan) (starting []string, _ error) {
+// Moved is a move whose tasks are starting on their new node.
+type Moved struct {
+	// Starting has the IDs of their services. A job moves only with its next run.
+	Starting []string
+
+	env     *command.Env
+	request *holdfast.MoveService
+	plan    *holdfast.MovePlan
+}
+
+// Move carries out a move, to whose Question the user has agreed. The caller waits for the tasks, and then calls Conclude.
+func (c Calls) Move(ctx context.Context, r *holdfast.MoveService, planned *holdfast.MovePlan) (*Moved, error) {
 	r = r.Copy()
 	r.Node, r.LeaveData = planned.ToNodeID, len(planned.LeftBehind) > 0
 	done, err := c.move(ctx, r)
-	if err != nil || len(done.Moves) == 0 {
+	if err != nil {
 		return nil, err
 	}
-	c.confirm(done)
+	moved := &Moved{env: c.Env, request: r, plan: done}
+	if len(done.Moves) == 0 {
+		return moved, nil
+	}
+	c.Env.Donef("Moved %s to node %s.", display.Count(len(done.Moves), "task"), done.Moves[0].To)
 
-	var moved holdfast.Selector
+	var selector holdfast.Selector
 	for _, m := range done.Moves {
-		moved.IDs = append(moved.IDs, m.ServiceID)
+		selector.IDs = append(selector.IDs, m.ServiceID)
 	}
 	ctx, cancel := c.Env.RestartTimeout(ctx) // the copy may have taken hours
 	defer cancel()
-	services, err := command.FindAs[*api.Service](ctx, c.Client, kinds.Service(), moved)
+	services, err := command.FindAs[*api.Service](ctx, c.Client, kinds.Service(), selector)
+	if err != nil {
+		return nil, fmt.Errorf("the move is complete, but it is not known whether the tasks run: %w", err)
+	}
 	for _, s := range services {
-		if !servicespec.IsJob(&s.Spec) { // a job moves with its next run
-			starting = append(starting, s.ID)
+		if !servicespec.IsJob(&s.Spec) {
+			moved.Starting = append(moved.Starting, s.ID)
 		}
 	}
-	return starting, err
+	return moved, nil
 }
 
-func (c Calls) confirm(done *holdfast.MovePlan) {
-	from, to := done.Moves[0].From, done.Moves[0].To
-	c.Env.Donef("Moved %s to node %s.", display.Count(len(done.Moves), "task"), to)
+// Conclude says what the user can do next, given the result of the wait. The old copy is worth deleting only after a success.
+func (m *Moved) Conclude(waited error) error {
+	if len(m.plan.Moves) == 0 || len(m.plan.Volumes) == 0 {
+		return waited
+	}
+	first := m.plan.Moves[0]
+	from := display.ShellWord(first.From)
 
-	var names []string
-	for _, name := range done.Volumes {
-		names = append(names, display.ShellWord(name))
+	if waited != nil {
+		back := fmt.Sprintf("ctl service home --back --slot %d --node %s%s%s %s", first.Slot, from,
+			asFlags("constraint-rm", m.request.AddConstraints), asFlags("constraint-add", m.request.RemoveConstraints),
+			display.ShellWord(first.Service))
+		return cli.Errors{waited, errkind.New(errkind.Refused, "the data has moved to node %s, but its tasks may not run there", first.To).
+			WithHint("to go back to the copy on node %s, without what was written since: %s", first.From, back)}
 	}
-	if len(names) > 0 {
-		c.Env.Donef("node %s keeps an earlier copy; to delete it: ctl volume rm --node %s %s", from, display.ShellWord(from),
-			strings.Join(names, " "))
+
+	for _, name := range m.plan.Constrained {
+		m.env.Donef("if a Compose file declares service %s, change its constraints there too", name)
 	}
+	m.env.Donef("node %s keeps an earlier copy; to delete it: ctl volume rm --node %s%s", first.From, from, asFlags("", m.plan.Volumes))
+	return nil
+}
+
+// asFlags returns some values for a command line, each after a space and a flag. Without a flag, they are arguments.
+func asFlags(flag string, values []string) string {
+	var line strings.Builder
+	for _, value := range values {
+		if flag != "" {
+			line.WriteString(" --" + flag)
+		}
+		line.WriteString(" " + display.ShellWord(value))
+	}
+	return line.String()
 }

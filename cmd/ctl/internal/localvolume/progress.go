@@ -50,7 +50,8 @@ func (p *progress) clear() { p.draw("") }
 // draw replaces the line of progress on a terminal. It returns false if there is no terminal.
 func (p *progress) draw(text string) bool {
 	var frame cli.Frame
-	if frame.Width, frame.Height = p.env.Streams.ErrSize(p.env.Lookup); frame.Width == 0 {
+	frame.Width, frame.Height = p.env.Streams.ErrSize(p.env.Lookup)
+	if frame.Width == 0 {
 		return false
 	}
 	frame.WriteString(text)

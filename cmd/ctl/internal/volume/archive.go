@@ -30,7 +30,8 @@ files, ACLs and extended attributes, and a checksum. "ctl volume load" refuses t
 
 The command refuses if a task writes to the volume, and no writer starts until it has ended. --stop stops the writers
 for that time, except for jobs. They start again by themselves, also if the command is interrupted, or if the archive is
-not read for a minute. --live stops nothing, so a database may not be able to use that archive.
+not read for a minute. Their anonymous volumes start empty. --live stops nothing, so a database may not be able to use
+that archive.
 
 ` + localvolume.Needs,
 		Example: "  ctl volume save --stop shop_data >shop_data.tar\n  ctl volume save --live --node worker-1 uploads | gzip >uploads.tar.gz",

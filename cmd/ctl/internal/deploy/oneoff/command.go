@@ -10,6 +10,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -94,6 +95,7 @@ func New(env *command.Env) *cobra.Command {
 			return err
 		}
 
+		signal.Ignore(syscall.SIGPIPE) // ctl must live to say that the command goes on
 		ctx, stop := catchInterrupt(ctx)
 		defer stop()
 		if o.isAttached() {

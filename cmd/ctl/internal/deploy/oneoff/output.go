@@ -45,8 +45,8 @@ func newOutput(env *command.Env, logs LogReader, jobID string) *output {
 	}
 }
 
-// follow starts to print in the background. Further calls do nothing.
-func (o *output) follow(ctx context.Context) {
+// follow starts to print in the background. It calls unwritable if the reader has gone. Further calls do nothing.
+func (o *output) follow(ctx context.Context, unwritable func(error)) {
 	if o.cancel != nil {
 		return
 	}
@@ -54,7 +54,9 @@ func (o *output) follow(ctx context.Context) {
 	ctx, o.cancel = context.WithCancel(ctx)
 	o.following.Go(func() {
 		err := o.read(ctx, o.position.Options(&api.LogSubscriptionOptions{Follow: true}), o.print)
-		if err != nil && ctx.Err() == nil && o.writeErr == nil {
+		if o.writeErr != nil {
+			unwritable(o.writeErr)
+		} else if err != nil && ctx.Err() == nil {
 			o.env.Notef("warning: the output is delayed until the command ends: %v", err)
 		}
 	})

@@ -59,7 +59,7 @@ func (l *fakeLog) read(_ context.Context, r *api.SubscribeLogsRequest) iter.Seq2
 func (l *fakeLog) printTo(ctx context.Context, stdout, stderr io.Writer) (*output, error) {
 	o := newOutput(&command.Env{Streams: cli.Streams{Out: stdout, Err: io.Discard}}, l.read, "job")
 	o.stderr.to = stderr
-	o.follow(ctx)
+	o.follow(ctx, func(error) {})
 	return o, o.finish(ctx)
 }
 

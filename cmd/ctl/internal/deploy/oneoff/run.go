@@ -137,6 +137,10 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, o Option
 	out := newOutput(r.Env, r.Logs, job.ID)
 	defer out.stopFollowing()
 
+	// A command may print forever. It is not stopped, since it may be a migration whose output was only piped to head.
+	waiting, stopWaiting := context.WithCancelCause(ctx)
+	defer stopWaiting(nil)
+
 	var node *api.Node
 	watch := func(t *api.Task, on *api.Node) bool {
 		if on != nil && on.ID != node.GetID() {
@@ -144,12 +148,15 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, o Option
 			r.warnOfOtherNode(p.preference, node)
 		}
 		if task.Running(t) && !o.isAttached() {
-			out.follow(ctx)
+			out.follow(ctx, stopWaiting)
 		}
 		return task.Running(t) && o.isAttached()
 	}
 
-	t, err := r.awaitAmending(ctx, p, job.ID, watch)
+	t, err := r.awaitAmending(waiting, p, job.ID, watch)
+	if err != nil && ctx.Err() == nil {
+		err = cmp.Or(context.Cause(waiting), err)
+	}
 	if err == nil && !task.Ended(t) {
 		if err = r.attach(ctx, t, o); err != nil {
 			err = attachError{err}

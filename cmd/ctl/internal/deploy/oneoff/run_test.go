@@ -16,6 +16,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
@@ -39,6 +41,7 @@ type scene struct {
 	*simcluster.Cluster
 	t       *testing.T
 	logsErr error
+	printed []api.LogMessage
 	stdout  io.Writer // nil for the result's output
 	cancel  context.CancelCauseFunc
 	result  chan simcluster.Result
@@ -88,7 +91,9 @@ func (s *scene) start(o oneoff.Options) {
 		s.t.Fatal(err)
 	}
 	logs := func(context.Context, *api.SubscribeLogsRequest) iter.Seq2[*api.SubscribeLogsMessage, error] {
-		return func(yield func(*api.SubscribeLogsMessage, error) bool) { yield(&api.SubscribeLogsMessage{}, s.logsErr) }
+		return func(yield func(*api.SubscribeLogsMessage, error) bool) {
+			yield(&api.SubscribeLogsMessage{Messages: s.printed}, s.logsErr)
+		}
 	}
 
 	ctx, cancel := context.WithCancelCause(s.t.Context())
@@ -218,6 +223,16 @@ func TestCancellation(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestClosedPipe(t *testing.T) {
+	play(t, "ctl ends at once, and names the job", func(s *scene) {
+		reader, writer := io.Pipe()
+		reader.Close() //nolint:errcheck,gosec // it cannot fail
+		s.stdout, s.printed = writer, []api.LogMessage{{Timestamp: &types.Timestamp{Seconds: 1}, Data: []byte("y\n")}}
+		s.start(oneoff.Options{Service: "shop_web"})
+		s.ends(1, "may still be running: io: read/write on closed pipe", 1)
+	})
 }
 
 func TestUnreadableOutput(t *testing.T) {
