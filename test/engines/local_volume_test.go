@@ -124,6 +124,7 @@ func TestLocalVolumes(t *testing.T) {
 	s.expect("ctl volume rm --node "+b+" data copy", 0, "")
 
 	s.checkUnstartableMoves()
+	s.checkExternalVolume()
 
 	drain := "ctl node drain --move-data " + s.engines[0].node()
 	s.expect("ctl service create -d --name gone --constraint node.hostname=="+a+" --mount source=left,target=/d "+s.image+" idle", 0, "")
@@ -156,6 +157,17 @@ func (s *dataSite) checkUnstartableMoves() {
 		s.expect("ctl service move stuck --to "+s.hosts[1], 6, want)
 		s.expect("ctl service rm stuck && ctl local-volume rm stuck", 0, "")
 	}
+}
+
+// checkExternalVolume checks that a deployment finds a volume that was created by hand, and is refused without one.
+func (s *dataSite) checkExternalVolume() {
+	file := "{services: {app: {image: '" + s.image + "', command: [idle], volumes: ['made:/data']}}, volumes: {made: {external: true}}}"
+	deploy := "echo " + quote(file) + " | ctl stack deploy -d --resolve-image never -c - ext"
+	s.expect(deploy, 6, "no node is known to have the external volume made")
+	s.engines[1].must("volume", "create", "made")
+	s.expect(deploy, 0, "")
+	s.eventually("ctl service home ext_app", 0, "(?m)^1 +"+s.hosts[1])
+	s.expect("ctl stack rm --yes ext && ctl volume rm --node "+s.hosts[1]+" made", 0, "")
 }
 
 // The steps of a move that can be seen from outside. Each function returns while the move is in its step.

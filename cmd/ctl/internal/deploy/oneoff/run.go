@@ -154,9 +154,7 @@ func (r *Runner) attend(ctx context.Context, p *plan, job *api.Service, o Option
 	}
 
 	t, err := r.awaitAmending(waiting, p, job.ID, watch)
-	if err != nil && ctx.Err() == nil {
-		err = cmp.Or(context.Cause(waiting), err)
-	}
+	err = explainStop(ctx, waiting, err)
 	if err == nil && !task.Ended(t) {
 		if err = r.attach(ctx, t, o); err != nil {
 			err = attachError{err}
@@ -214,6 +212,14 @@ func finishOutput(ctx context.Context, p *plan, t *api.Task, out *output) error 
 		return nil
 	}
 	return out.checkSummary()
+}
+
+// explainStop replaces the error of a wait with the cause for which it was stopped, unless ctx has ended too.
+func explainStop(ctx, waiting context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return cmp.Or(context.Cause(waiting), err)
 }
 
 // explainOutcome returns the result of a task that has ended, and prints what else is known about it.
