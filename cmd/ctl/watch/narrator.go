@@ -37,43 +37,82 @@ type narrator struct {
 	env    *command.Env
 	client *client.Client
 
-	differ   past.Differ
-	nodes    map[string]*api.Node // only their names, by ID; nil for a node that could not be found
-	hasBegun bool
+	differ past.Differ
+	nodes  map[string]*api.Node // only their names, by ID; nil for a node that could not be found
+	past   *folder              // nil unless the watch is still catching up
+	ends   bool                 // the watch ends when it has caught up
 }
 
+// tell prints the sentences for some events, or collects them while they are past.
 func (n *narrator) tell(ctx context.Context, events []client.Event) error {
-	if !n.hasBegun {
-		n.hasBegun = true
+	now := n.env.Printer().Now
+	for _, ev := range events {
+		l := line{at: timeOf(ev, now)}
+		l.subject, l.news = n.describe(ctx, ev)
+		switch {
+		case l.news == "":
+		case n.past != nil:
+			n.past.add(l, by(ev) != "" && strings.Contains(l.news, by(ev)))
+		default:
+			if err := n.print(&l, clockOf(l.at, now)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// catchUp prints what was there before the watch: the changes that are past, or the objects that exist.
+func (n *narrator) catchUp(ctx context.Context, present []client.Event) error {
+	if err := n.flush(); err != nil {
+		return err
+	}
+	if !n.ends {
 		n.env.Notef("Waiting for changes. To see every change and its revision, add -o wide.")
 	}
+	return n.tell(ctx, present)
+}
 
-	p := n.env.Printer()
-	for _, ev := range events {
-		subject, news := n.describe(ctx, ev)
-		if news == "" {
-			continue
-		}
-
-		start := fmt.Sprintf("%s  %-*s  ", clockOf(ev, p.Now), subjectWidth, cli.Clean(subject))
-		indent := strings.Repeat(" ", len(time.TimeOnly)+subjectWidth+4)
-		if _, err := io.WriteString(p.Out, cli.Wrap(cli.Clean(news), start, indent, p.Width)); err != nil {
+// flush prints the lines about the past. All later ones are printed at once.
+func (n *narrator) flush() error {
+	var collected folder
+	if n.past != nil {
+		collected, n.past = *n.past, nil
+	}
+	for _, l := range collected.lines {
+		if err := n.print(l, cli.ShortTime(l.at, n.env.Printer().Now)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// clockOf returns the time of an event, without today's date.
-func clockOf(ev client.Event, now time.Time) string {
+func (n *narrator) print(l *line, clock string) error {
+	p := n.env.Printer()
+	start := fmt.Sprintf("%s  %-*s  ", clock, subjectWidth, cli.Clean(l.subject))
+	indent := strings.Repeat(" ", len(clock)+subjectWidth+4)
+	_, err := io.WriteString(p.Out, cli.Wrap(cli.Clean(l.text()), start, indent, p.Width))
+	return err
+}
+
+// timeOf returns the time of an event in the zone of now. It is zero if the object was there before the watch.
+func timeOf(ev client.Event, now time.Time) time.Time {
 	at, err := types.TimestampFromProto(ev.At)
+	if err != nil {
+		return time.Time{}
+	}
+	return at.In(now.Location())
+}
+
+// clockOf returns a time without today's date.
+func clockOf(at, now time.Time) string {
 	switch {
-	case err != nil: // the object was there before the watch
+	case at.IsZero():
 		return strings.Repeat(" ", len(time.TimeOnly))
-	case at.In(now.Location()).Format(time.DateOnly) != now.Format(time.DateOnly):
+	case at.Format(time.DateOnly) != now.Format(time.DateOnly):
 		return cli.ShortTime(at, now)
 	}
-	return at.In(now.Location()).Format(time.TimeOnly)
+	return at.Format(time.TimeOnly)
 }
 
 // describe returns what an event is about, and what has happened to that. The news is "" if people need not know it.

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicestate"
+	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/display"
 )
 
@@ -48,6 +49,8 @@ func taskNews(ev client.Event, t *api.Task, node *api.Node) string {
 		return "" // it has never run
 	case t.Status.State == api.TaskState_SHUTDOWN:
 		return "stopped" + place
+	case task.NeverHealthy(t):
+		return "stopped as unhealthy" + place
 	case t.Status.Err != "":
 		return state + place + ": " + display.PlainExits(t.Status.Err)
 	case t.Status.State >= api.TaskState_RUNNING, ev.Type == client.Present:

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
+	"holdfast/internal/terminal/display"
 )
 
 // nameWidth is the initial width of the NAME column. Names that come later may be longer.
@@ -24,15 +25,21 @@ const nameWidth = 20
 // printer prints events. It holds back the objects that existed at the start until the list of them is complete, since
 // a broken connection makes the list start over.
 type printer struct {
-	env      *command.Env
-	previous bool
-	differ   past.Differ
-	initial  []client.Event
-	rows     *cli.Stream // nil until the table was begun
-	narrator *narrator   // set in place of a table
+	env          *command.Env
+	previous     bool
+	onlyProblems bool
+	differ       past.Differ
+	initial      []client.Event
+	rows         *cli.Stream // nil until the table was begun
+	narrator     *narrator   // set in place of a table
 }
 
 func (p *printer) handle(ctx context.Context, ev client.Event) error {
+	isAboutObject := ev.Type == client.Present || ev.Type == client.Changed
+	if p.onlyProblems && isAboutObject && problemIn(ev) == "" {
+		return nil
+	}
+
 	switch ev.Type {
 	case client.Present:
 		p.initial = append(p.initial, ev)
@@ -41,6 +48,9 @@ func (p *printer) handle(ctx context.Context, ev client.Event) error {
 	case client.Synced:
 		initial := p.initial
 		p.initial = nil
+		if p.narrator != nil {
+			return p.narrator.catchUp(ctx, initial)
+		}
 		return p.print(ctx, initial...)
 	case client.Changed:
 		return p.print(ctx, ev)
@@ -59,6 +69,9 @@ func (p *printer) print(ctx context.Context, events ...client.Event) error {
 		titles := []string{"REVISION", "WHO", "ACTION", "KIND", "ID", "NAME", "CHANGED", "MESSAGE"}
 		typical := []string{
 			"", "127.0.0.1", "created", "service", strings.Repeat("x", id.Length), strings.Repeat("x", nameWidth), "state, now running",
+		}
+		if out.Wide {
+			titles, typical = append(titles, "TIME", "REASON"), append(typical, "", "2006-01-02T15:04:05Z")
 		}
 		var err error
 		if p.rows, err = cli.NewStream(out, titles, typical); err != nil {
@@ -100,7 +113,11 @@ func (p *printer) one(out cli.Printer, ev client.Event) error {
 			return err
 		}
 	}
-	return p.rows.Print([]string{strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, what, ev.Message})
+	row := []string{strconv.FormatUint(ev.Revision, 10), ev.Actor, command.ActionOf(ev), k.Noun, id, name, what, ev.Message}
+	if out.Wide {
+		row = append(row, display.Time(ev.At), problemIn(ev))
+	}
+	return p.rows.Print(row)
 }
 
 // changedValue returns the text in the column CHANGED for a resource with JSON: the fields that differ, or the value of a new one.

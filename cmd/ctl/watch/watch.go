@@ -2,6 +2,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -20,7 +21,9 @@ import (
 
 type options struct {
 	from, after       past.Point
+	until             string
 	initial, previous bool
+	problems          bool
 	selector          listing.Selector
 }
 
@@ -35,18 +38,24 @@ func New(env *command.Env) *cobra.Command {
 A kind of resource, such as widget, stands for the resources of that kind.
 
 A terminal gets one sentence for each change that matters to people. With -o wide, and in a pipe, each change has a row
-with its revision.
+with its revision. -o wide adds the time, and the reason of a problem. Of the changes that are past, a terminal shows
+repeats in one line. If --from is a time whose changes are no longer kept, the watch starts with the oldest that is.
 
-The watch runs until it is interrupted or until an explicit --timeout expires, and then exits with 0.
+--problems keeps only tasks that have failed or find no node, failed runs, updates and releases, and lost nodes.
+
+The watch runs until it is interrupted, reaches --until, or an explicit --timeout expires, and then exits with 0.
 If the connected manager fails, the watch continues on another manager without missing a change.
 With -o json, it prints one change per line.`,
 		Example: `  ctl watch services tasks
   ctl watch widget
+  ctl watch --from 12h --until now --problems
   ctl watch --from 120 -l tier=front -o json`,
 	}
 	fs := cmd.Flags()
 	past.AddPoint(env, fs, &o.from, "from", "start with the changes of this `REVISION`")
 	past.AddPoint(env, fs, &o.after, "after", "start after this `REVISION`")
+	fs.StringVar(&o.until, "until", "", "end after this past `REVISION`, or with \"now\" after the last change")
+	fs.BoolVar(&o.problems, "problems", false, "print only what has gone wrong")
 	fs.BoolVar(&o.initial, "initial", false, "print the existing objects before the changes")
 	fs.BoolVar(&o.previous, "previous", false, "with -o json, also print each object as it was before the change")
 	o.selector.AddFlag(fs)
@@ -61,17 +70,29 @@ func run(ctx context.Context, env *command.Env, c *client.Client, o *options, ar
 	if err != nil {
 		return err
 	}
-	p := &printer{env: env, previous: o.previous}
+	end, err := o.findEnd(ctx, env, c)
+	if err != nil {
+		return err
+	}
+	p := &printer{env: env, previous: o.previous, onlyProblems: o.problems}
 	if o.previous && env.Printer().Format != cli.JSON {
 		return cli.Usagef("--previous requires -o json")
 	}
 	if env.HumanOutput() && env.Printer().Fits() {
-		p.narrator = &narrator{env: env, client: c}
-		opts.Previous = true
+		p.narrator = &narrator{env: env, client: c, ends: end != 0}
+		if o.from.Given() || o.after.Given() {
+			p.narrator.past = &folder{}
+		}
 	}
+	opts.Previous = opts.Previous || p.narrator != nil || o.problems || env.Printer().Wide
 	// Resources are shown with the fields that have changed.
 	opts.Previous = opts.Previous || len(opts.Kinds) == 0 || slices.Contains(opts.Kinds, holdfast.Kind_KIND_RESOURCE)
-	return command.Watch(ctx, env, c, opts, func(ev client.Event) error { return p.handle(ctx, ev) })
+
+	err = o.follow(ctx, env, c, opts, end, func(ev client.Event) error { return p.handle(ctx, ev) })
+	if p.narrator != nil { // the watch may have ended before it has caught up
+		err = cmp.Or(err, p.narrator.flush())
+	}
+	return err
 }
 
 func (o *options) parse(ctx context.Context, c *client.Client, args []string) (client.WatchOptions, error) {

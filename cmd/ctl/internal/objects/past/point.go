@@ -50,6 +50,9 @@ func (*Point) Type() string { return "revision" }
 // Given reports whether the flag was given.
 func (p *Point) Given() bool { return p.text != "" }
 
+// Time returns the point's time, which is zero if it is a revision or a version.
+func (p *Point) Time() time.Time { return p.at }
+
 // Set implements pflag.Value.
 func (p *Point) Set(text string) error {
 	p.text = text
