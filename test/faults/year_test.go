@@ -59,6 +59,7 @@ func thirdYear(t *testing.T, from testcluster.Release) {
 		{"certificates expire", func(func()) { y.expire() }},
 		{"a majority is lost", y.force},
 		{"all managers are lost", y.restore},
+		{"a worker is retired", func(func()) { y.retire() }},
 	}
 	if !from.IsLast && testcluster.Soak(t) == 0 {
 		days = days[:2] // the later days run the same programs for each release
@@ -282,4 +283,12 @@ func (y *year) restore(stopLoad func()) {
 		must(y.t, y.Cluster, "node", "rm", "--force", w.ID)
 	}
 	y.join()
+}
+
+// retire removes a worker. The other one must then run all replicas.
+func (y *year) retire() {
+	old := y.workers[0]
+	y.workers = y.workers[1:]
+	y.ctl("ctl node drain --move-data old", "old", old.ID)
+	y.ctl("ctl node rm --force old", "old", old.ID)
 }
