@@ -142,7 +142,7 @@ func TestPinnedDatabaseMovesAndGoesBack(t *testing.T) {
 		w.wantOutput("service describe db", "", "none: each task waits for the node that has the volume data")
 		w.wantOutput("service home --back db", "", "nothing to go back to")
 		const repin = " --constraint-rm node.id==n1 --constraint-add node.id!=none db"
-		w.wantCode("service update --constraint-rm node.id==n1 --constraint-add node.id==n2 db", "", 6, "ctl service home --accept")
+		w.wantCode("service update --constraint-rm node.id==n1 --constraint-add node.id==n2 db", "", 6, "ctl service move --to NODE")
 		w.must("service home --accept --yes --node n2" + repin)
 		w.wantNodes("db", "n2")
 		w.wantOutput("local-volume ls", "", "earlier")
