@@ -26,7 +26,7 @@ import (
 	"holdfast/cmd/ctl/stack"
 	"holdfast/cmd/ctl/task"
 	"holdfast/cmd/ctl/version"
-	"holdfast/cmd/ctl/watch"
+	"holdfast/cmd/ctl/watchcmd"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/commandline"
 )
@@ -47,7 +47,7 @@ func New(env *command.Env) *cobra.Command {
 		context.New(env),
 		task.New(env),
 		stack.New(env),
-		watch.New(env),
+		watchcmd.New(env),
 		diff.New(env),
 		lock.New(env),
 		command.WithoutOutput(ui.New(env), ""),

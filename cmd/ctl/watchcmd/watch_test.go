@@ -1,4 +1,4 @@
-package watch_test
+package watchcmd_test
 
 import (
 	"regexp"

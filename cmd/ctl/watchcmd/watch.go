@@ -1,5 +1,5 @@
-// Package watch holds the command that prints changes as they happen: ctl watch.
-package watch
+// Package watchcmd holds the command that prints changes as they happen: ctl watch.
+package watchcmd
 
 import (
 	"cmp"
