@@ -268,7 +268,8 @@ func (m *dataMove) checkTarget(to *api.SlotHome) (constrained []*api.Service, _ 
 			return nil, errkind.New(errkind.Refused, "node %s has a volume %s already, which %s uses", node, name, using[0]).
 				WithHint("choose another node")
 		}
-		if hasData := v.GetEarlier() || len(v.GetWriters()) > 0; hasData && !v.Incomplete {
+		hasData := v.GetEarlier() || len(v.GetWriters()) > 0
+		if hasData && !v.Incomplete {
 			return nil, copies.ErrOtherData(name, node, v.Earlier)
 		}
 		if err := m.checkHold(v); err != nil {

@@ -43,7 +43,7 @@ type narrator struct {
 	ends   bool                 // the watch ends when it has caught up
 }
 
-// tell prints the sentences for some events, or collects them while they are past.
+// tell prints a sentence for each event. Until the watch has caught up, it collects the sentences instead.
 func (n *narrator) tell(ctx context.Context, events []client.Event) error {
 	now := n.env.Printer().Now
 	for _, ev := range events {

@@ -1,6 +1,6 @@
 // Package supervised is what ctl, the managers and the supervisor of a one-off command agree on.
 //
-// An engine can neither end the input of a task, nor tell whether its log is complete. So ctl gives the container the label Label, and the
+// An engine cannot close a task's standard input, or report whether its log is complete. So ctl sets Label on the container, and the
 // manager that sends the task to the engine adds a supervisor. That is the relay's program, mounted over the engine's init process. The
 // engine therefore starts it with the image's entrypoint and the command as its arguments, in an image that needs no programs.
 //
@@ -27,7 +27,7 @@ const (
 const (
 	// Path is where an engine mounts its init process, unless the container has another file there.
 	Path = "/sbin/docker-init"
-	// Variable tells the supervisor MODE:JOB-ID. The command does not get it.
+	// Variable is the environment variable that passes MODE:JOB-ID to the supervisor. The command does not inherit it.
 	Variable = "HOLDFAST_SUPERVISOR"
 	// Unavailable begins the reason why a manager has rejected a task for which it has no supervisor.
 	Unavailable = "the supervisor is not available"

@@ -106,7 +106,8 @@ func (o *operation) quiesce(ctx context.Context, source *mounted, stop bool, pur
 
 // awaitWriters returns when the engine has reported the end of all tasks that write to a volume which is held.
 func (o *operation) awaitWriters(ctx context.Context, source *mounted, v holdfast.NodeVolume) error {
-	tx, err := o.read(ctx) // it has the hold, and so all tasks that were told to start before it
+	// This read sees the hold, so it also sees every task that was started before the hold.
+	tx, err := o.read(ctx)
 	if err != nil {
 		return err
 	}

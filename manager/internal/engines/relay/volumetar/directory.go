@@ -21,7 +21,7 @@ const listingBufferSize = xattrBufferSize
 // child is a name in a directory.
 type child struct {
 	name string
-	kind uint32 // as in stat, or 0 if the file system does not tell
+	kind uint32 // the file type as in stat, or 0 if the file system does not report it
 }
 
 func openRoot(dir string) (int, error) {

@@ -129,7 +129,7 @@ func (r *reader) readMapInData(m *sparseMap, d *decoded) error {
 	const longestLine = 20
 
 	var pending []byte
-	lines := int64(1) // until the first line has told the number
+	lines := int64(1) // the first line says how many more follow
 	for read := int64(0); read < lines && !m.isInvalid; {
 		line, rest, isWhole := bytes.Cut(pending, []byte{'\n'})
 		if !isWhole {
