@@ -146,6 +146,15 @@ func TestBrokenCopyKeepsTheOldFile(t *testing.T) {
 	}
 }
 
+func TestBrokenCopyLeavesNoPartOfAFile(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "new")
+	const upToTheLastFilesFirstByte = 5*512 + 1
+	err := Extract(bytes.NewReader(archiveOf(t, "./", "./d/", "./d/whole", "./d/cut")[:upToTheLastFilesFirstByte]), dir, true, nil)
+	if got := describe(t, dir); err == nil || got != "d drwxr-xr-x, d/whole -rwxr-xr-x new" {
+		t.Errorf("got %q and the error %v", got, err)
+	}
+}
+
 func TestTargetIsNeverFollowed(t *testing.T) {
 	for name, c := range map[string]struct {
 		entries []string

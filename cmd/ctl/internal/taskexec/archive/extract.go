@@ -25,7 +25,7 @@ func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) 
 	if err != nil {
 		return fmt.Errorf("read the archive: %w", err)
 	}
-	x := &extraction{in: in, skipped: skipped, buffer: make([]byte, bufferSize)}
+	x := &extraction{in: in, skipped: skipped, buffer: make([]byte, bufferSize), fresh: freshDirectories{names: map[string]bool{}}}
 	if isDir != (top.Typeflag == tar.TypeDir) {
 		return errors.New("the type of the source has changed during the copy")
 	}
@@ -34,7 +34,7 @@ func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) 
 	}
 	err = os.Mkdir(target, 0o700)
 	if err == nil {
-		x.created = append(x.created, directory{".", top})
+		x.noteCreated(".", top)
 	} else if !errors.Is(err, fs.ErrExist) {
 		return err
 	}
@@ -49,6 +49,7 @@ func Extract(r io.Reader, target string, isDir bool, skipped func(name string)) 
 		return err
 	}
 	defer x.root.Close()
+	defer x.fresh.leave()
 	return errors.Join(x.rest(), x.finishDirectories())
 }
 
@@ -57,12 +58,18 @@ type extraction struct {
 	root    *os.Root
 	skipped func(name string)
 	created []directory
+	fresh   freshDirectories
 	buffer  []byte
 }
 
 type directory struct {
 	name   string
 	header *tar.Header
+}
+
+func (x *extraction) noteCreated(name string, h *tar.Header) {
+	x.created = append(x.created, directory{name, h})
+	x.fresh.names[name] = true
 }
 
 // single writes an archive that holds one file. It ignores any further entries, which could only be meant for the target's neighbors.
@@ -108,6 +115,10 @@ func belowTop(entry string) (string, error) {
 }
 
 func (x *extraction) write(name string, h *tar.Header) error {
+	if isWritten, err := x.writeFresh(name, h); isWritten {
+		return err
+	}
+
 	existing, err := x.root.Lstat(name)
 	exists, isDir := err == nil, h.Typeflag == tar.TypeDir
 	switch {
@@ -119,7 +130,7 @@ func (x *extraction) write(name string, h *tar.Header) error {
 		if err := x.root.Mkdir(name, 0o700); err != nil {
 			return err
 		}
-		x.created = append(x.created, directory{name, h})
+		x.noteCreated(name, h)
 		return nil
 	case !slices.Contains([]byte{tar.TypeReg, tar.TypeSymlink, tar.TypeLink}, h.Typeflag):
 		x.skipped(h.Name)
@@ -158,11 +169,16 @@ func (x *extraction) create(name string, h *tar.Header) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(struct{ io.Writer }{f}, x.in, x.buffer) // f.ReadFrom would ignore the buffer
-	if err = errors.Join(err, f.Close()); err != nil {
+	return x.fill(f, x.root, name, h)
+}
+
+// fill writes and closes the file that has a name in dir.
+func (x *extraction) fill(f *os.File, dir *os.Root, name string, h *tar.Header) error {
+	_, err := io.CopyBuffer(struct{ io.Writer }{f}, x.in, x.buffer) // f.ReadFrom would ignore the buffer
+	if err = errors.Join(err, f.Chmod(h.FileInfo().Mode().Perm()), f.Close()); err != nil {
 		return err
 	}
-	return x.setAttributes(name, h)
+	return dir.Chtimes(name, h.ModTime, h.ModTime)
 }
 
 func (x *extraction) setAttributes(name string, h *tar.Header) error {
