@@ -185,6 +185,12 @@ func (m *Service) CopyInto(c *Service) {
 		}
 	}
 	c.Verdict = m.Verdict.Copy()
+	if m.StoppedAt != nil {
+		c.StoppedAt = &types.Timestamp{Seconds: m.StoppedAt.Seconds, Nanos: m.StoppedAt.Nanos, XXX_unrecognized: bytes.Clone(m.StoppedAt.XXX_unrecognized)}
+	}
+	if m.StartedAt != nil {
+		c.StartedAt = &types.Timestamp{Seconds: m.StartedAt.Seconds, Nanos: m.StartedAt.Nanos, XXX_unrecognized: bytes.Clone(m.StartedAt.XXX_unrecognized)}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -162,6 +162,9 @@ func (c *Client) Containers() holdfast.ContainersClient { return holdfast.NewCon
 // Stacks returns the service that deploys and reads stacks.
 func (c *Client) Stacks() holdfast.StacksClient { return holdfast.NewStacksClient(conn{c}) }
 
+// Stops returns the service that stops and starts services and stacks.
+func (c *Client) Stops() holdfast.StopsClient { return holdfast.NewStopsClient(conn{c}) }
+
 // Placement returns the service that moves tasks to other nodes.
 func (c *Client) Placement() holdfast.PlacementClient { return holdfast.NewPlacementClient(conn{c}) }
 

@@ -174,6 +174,7 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	holdfast.RegisterHandBacksServer(r, s.handBack)
 	holdfast.RegisterExpiryServer(r, s.expiry)
 	holdfast.RegisterStacksServer(r, s.stacks)
+	holdfast.RegisterStopsServer(r, s.stacks)
 	holdfast.RegisterSupportServer(r, s.support)
 	holdfast.RegisterWatchServer(r, s.watches)
 	api.RegisterWatchServer(r, watchapi.NewSwarm(s.watches))

@@ -77,5 +77,6 @@ func (m *HandBackResponse) CopyInto(c *HandBackResponse) {
 	c.Addrs = slices.Clone(m.Addrs)
 	c.HeldCanaries = slices.Clone(m.HeldCanaries)
 	c.SecretVariables = slices.Clone(m.SecretVariables)
+	c.Stopped = slices.Clone(m.Stopped)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }

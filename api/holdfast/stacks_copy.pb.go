@@ -12,6 +12,45 @@ import (
 )
 
 // Copy returns a deep copy of m, or nil if m is nil.
+func (m *StopSelection) Copy() *StopSelection {
+	if m == nil {
+		return nil
+	}
+	c := new(StopSelection)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *StopSelection) CopyInto(c *StopSelection) {
+	*c = *m
+	c.ServiceIDs = slices.Clone(m.ServiceIDs)
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *StopResult) Copy() *StopResult {
+	if m == nil {
+		return nil
+	}
+	c := new(StopResult)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *StopResult) CopyInto(c *StopResult) {
+	*c = *m
+	if m.Changes != nil {
+		c.Changes = make([]*StackChange, len(m.Changes))
+		for i := range m.Changes {
+			c.Changes[i] = m.Changes[i].Copy()
+		}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
 func (m *DeployRequest) Copy() *DeployRequest {
 	if m == nil {
 		return nil
@@ -122,6 +161,7 @@ func (m *DeployResponse) CopyInto(c *DeployResponse) {
 			c.Collisions[i] = m.Collisions[i].Copy()
 		}
 	}
+	c.Stopped = slices.Clone(m.Stopped)
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

@@ -421,3 +421,147 @@ var Stacks_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "holdfast/api/holdfast/stacks.proto",
 }
+
+const (
+	Stops_Stop_FullMethodName  = "/holdfast.v1.Stops/Stop"
+	Stops_Start_FullMethodName = "/holdfast.v1.Stops/Start"
+)
+
+// StopsClient is the client API for Stops service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Stops stops services and starts them again, without changing their specs. Each call is one revision, and does not wait for the tasks.
+type StopsClient interface {
+	Stop(ctx context.Context, in *StopSelection, opts ...grpc.CallOption) (*StopResult, error)
+	Start(ctx context.Context, in *StopSelection, opts ...grpc.CallOption) (*StopResult, error)
+}
+
+type stopsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewStopsClient(cc grpc.ClientConnInterface) StopsClient {
+	return &stopsClient{cc}
+}
+
+func (c *stopsClient) Stop(ctx context.Context, in *StopSelection, opts ...grpc.CallOption) (*StopResult, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StopResult)
+	err := c.cc.Invoke(ctx, Stops_Stop_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *stopsClient) Start(ctx context.Context, in *StopSelection, opts ...grpc.CallOption) (*StopResult, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StopResult)
+	err := c.cc.Invoke(ctx, Stops_Start_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// StopsServer is the server API for Stops service.
+// All implementations must embed UnimplementedStopsServer
+// for forward compatibility.
+//
+// Stops stops services and starts them again, without changing their specs. Each call is one revision, and does not wait for the tasks.
+type StopsServer interface {
+	Stop(context.Context, *StopSelection) (*StopResult, error)
+	Start(context.Context, *StopSelection) (*StopResult, error)
+	mustEmbedUnimplementedStopsServer()
+}
+
+// UnimplementedStopsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedStopsServer struct{}
+
+func (UnimplementedStopsServer) Stop(context.Context, *StopSelection) (*StopResult, error) {
+	return nil, status.Error(codes.Unimplemented, "method Stop not implemented")
+}
+func (UnimplementedStopsServer) Start(context.Context, *StopSelection) (*StopResult, error) {
+	return nil, status.Error(codes.Unimplemented, "method Start not implemented")
+}
+func (UnimplementedStopsServer) mustEmbedUnimplementedStopsServer() {}
+func (UnimplementedStopsServer) testEmbeddedByValue()               {}
+
+// UnsafeStopsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to StopsServer will
+// result in compilation errors.
+type UnsafeStopsServer interface {
+	mustEmbedUnimplementedStopsServer()
+}
+
+func RegisterStopsServer(s grpc.ServiceRegistrar, srv StopsServer) {
+	// If the following call panics, it indicates UnimplementedStopsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Stops_ServiceDesc, srv)
+}
+
+func _Stops_Stop_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StopSelection)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StopsServer).Stop(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stops_Stop_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StopsServer).Stop(ctx, req.(*StopSelection))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Stops_Start_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StopSelection)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StopsServer).Start(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Stops_Start_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StopsServer).Start(ctx, req.(*StopSelection))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Stops_ServiceDesc is the grpc.ServiceDesc for Stops service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Stops_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "holdfast.v1.Stops",
+	HandlerType: (*StopsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Stop",
+			Handler:    _Stops_Stop_Handler,
+		},
+		{
+			MethodName: "Start",
+			Handler:    _Stops_Start_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "holdfast/api/holdfast/stacks.proto",
+}

@@ -64,6 +64,7 @@ func Methods() map[string]call.Method {
 		{"holdfast.v1.Placement", "Rebalance", call.Writing, call.Operators},
 		{"holdfast.v1.Homes", "ChooseHome PassHomes", call.Writing, call.Operators},
 		{"holdfast.v1.Stacks", "Deploy Stage Remove Rollback", call.Writing, call.Operators},
+		{"holdfast.v1.Stops", "Stop Start", call.Writing, call.Operators},
 		{"holdfast.v1.Stacks", "Compare", call.LeaderOnly, call.Operators},
 		{"holdfast.v1.Stacks", "List History GetRelease", call.Reading, call.Readers},
 		{"holdfast.v1.Cluster", "Status", call.LeaderOnly, call.Readers},
@@ -116,6 +117,7 @@ func openToScopes(all map[string]call.Method) {
 		{"docker.swarmkit.v1.Control", "UpdateService UpdateSecret UpdateConfig", call.Deployers},
 		{"docker.swarmkit.v1.Logs", "SubscribeLogs", call.Deployers | call.LogReaders},
 		{"holdfast.v1.Stacks", "Deploy Stage Rollback Compare", call.Deployers},
+		{"holdfast.v1.Stops", "Stop Start", call.Deployers},
 	} {
 		for _, name := range strings.Fields(m.names) {
 			method := all["/"+m.service+"/"+name]

@@ -3,6 +3,7 @@ package controlapi
 import (
 	"sync/atomic"
 
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 
@@ -37,7 +38,11 @@ func (r *replicaCounts) of(tx store.ReadTx, ids []string, known []*serviceStatus
 			now[id] = last[id]
 		default:
 			s := store.Services.Get(tx, id)
-			now[id] = replicaCount{version, s.JobStatus == nil && s.Spec.GetReplicated() != nil, s.Spec.GetReplicated().GetReplicas()}
+			count := replicaCount{version: version, replicated: s.JobStatus == nil && s.Spec.GetReplicated() != nil}
+			if !progress.IsStopped(s) {
+				count.replicas = s.Spec.GetReplicated().GetReplicas()
+			}
+			now[id] = count
 		}
 	}
 

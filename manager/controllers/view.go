@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/internal/orchestration/task"
 	"holdfast/manager/controllers/internal/placement"
@@ -54,7 +55,23 @@ func (v *view) input(id string, now time.Time) reconcile.Input {
 			in.Namesakes = v.namesakes(in.Service)
 		}
 	}
+
+	isToStop := func(t *api.Task) bool { return task.Live(t) && !task.Parked(t) }
+	if progress.IsStopped(in.Service) && slices.ContainsFunc(in.Tasks, isToStop) {
+		in.Dependents = v.stoppedDependents(in.Service, map[string]bool{})
+	}
 	return in
+}
+
+// stoppedDependents returns the value for reconcile.Input.Dependents. seen has the IDs of the services whose tasks are known.
+func (v *view) stoppedDependents(s *api.Service, seen map[string]bool) (tasks []*api.Task) {
+	for _, other := range find(v.tx, store.Services, store.ByDependency(s.Spec.Annotations.Name)) {
+		if progress.IsStopped(other) && !seen[other.ID] {
+			seen[other.ID] = true
+			tasks = slices.Concat(tasks, placement.ServiceTasks(v.tx, other.ID), v.stoppedDependents(other, seen))
+		}
+	}
+	return tasks
 }
 
 func (v *view) namesakes(s *api.Service) []*api.Task {

@@ -125,7 +125,7 @@ func nextRun(s *api.Service) *types.Timestamp {
 // skippedRuns returns the number of runs that a job's active run has displaced. A skipped run moves the time of the next one, so that time
 // alone does not show that a job hangs.
 func skippedRuns(s *api.Service) (n int) {
-	if !servicespec.JobRuns(s) {
+	if !servicespec.JobRuns(s) || progress.IsStopped(s) {
 		return 0
 	}
 	for s.JobRuns[n].Outcome == api.JobRun_SKIPPED {

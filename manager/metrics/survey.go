@@ -115,7 +115,7 @@ func newest(versions map[string]uint64, n int) []string {
 func (s *survey) count(service *api.Service) (r progress.Replicas, err error) {
 	r = progress.ReplicasOf(service, slices.Values([]*api.Task{}), nil)
 	r.Running, err = s.in(service, api.TaskState_RUNNING)
-	if err != nil || isReplicated(service) {
+	if err != nil || isReplicated(service) || progress.IsStopped(service) {
 		return r, err
 	}
 	// In the other modes, the tasks that have not ended stand for the wanted ones.

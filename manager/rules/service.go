@@ -8,6 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/internal/rules/quota"
 	"holdfast/manager/internal/rules/validate"
@@ -97,6 +98,9 @@ func (from Source) storeAlone(tx *store.Tx, old, s *api.Service) (*api.Service, 
 func storeService(tx *store.Tx, old, s *api.Service) (*api.Service, error) {
 	if err := checkServiceFormat(tx, s); err != nil {
 		return nil, err
+	}
+	if progress.IsStopped(s) { // runs that are missed are not made up
+		s.NextRun = nil
 	}
 	versionrecord.RecordOutcome(tx, old, s)
 	versionrecord.OpenVerdict(tx, old, s)

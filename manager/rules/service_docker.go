@@ -34,12 +34,23 @@ func RepeatSpec(tx *store.Tx, old *api.Service) (*api.Service, error) {
 }
 
 // UpdateAsDocker is UpdateService with what Docker's clients expect of every update, even of one that changes nothing: the spec becomes
-// the previous one, and a job runs again. It resumes a failed update, unless the client has only scaled the spec that it has read.
+// the previous one, and a job runs again. It resumes a failed update, unless the client has only scaled the spec that it has read. It
+// starts a stopped service, unless the spec has kinds.StoppedLabel.
 func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
+	s, err := updateAsDocker(tx, id, version, spec)
+	if err != nil || hasStoppedLabel(spec) {
+		return s, err
+	}
+	return StartService(tx, s)
+}
+
+func updateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.ServiceSpec) (*api.Service, error) {
 	old := store.Services.Get(tx, id)
-	spec, wasRead := withoutFailureLabel(spec)
+	spec, wasRead := withoutLabel(spec, kinds.FailedUpdateLabel)
 	if wasRead && old != nil && progress.ShownTasks(old) != nil {
-		if onlyScalesOrLabels(kinds.WithTasks(&old.Spec, old.RolledOut), spec) {
+		shown := kinds.WithTasks(&old.Spec, old.RolledOut)
+		onlyStarts := progress.IsStopped(old) && !hasStoppedLabel(spec) && servicespec.SameTasksAndPorts(shown, spec)
+		if onlyStarts || onlyScalesOrLabels(shown, spec) {
 			return updateBesideHidden(tx, old, version, spec)
 		}
 		wasRead = false // it is taken literally
@@ -52,7 +63,7 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 	if err == nil {
 		s, err = RepeatSpec(tx, s)
 	}
-	if err != nil || !repeatsWithDocker(old, s) {
+	if err != nil || progress.IsStopped(old) || !repeatsWithDocker(old, s) { // a start repeats no completed job
 		return s, err
 	}
 	again := *s
@@ -63,6 +74,7 @@ func UpdateAsDocker(tx *store.Tx, id string, version *api.Version, spec *api.Ser
 // onlyScalesOrLabels reports whether a spec has the tasks that a client was shown, with other replicas or labels. A client that changes
 // nothing may have named the shown image, in order to return to it.
 func onlyScalesOrLabels(shown, spec *api.ServiceSpec) bool {
+	spec, _ = withoutLabel(spec, kinds.StoppedLabel)
 	scales := spec.GetReplicated().GetReplicas() != shown.GetReplicated().GetReplicas()
 	return servicespec.SameTasksAndPorts(shown, spec) && (scales || !maps.Equal(shown.Annotations.Labels, spec.Annotations.Labels))
 }
@@ -112,12 +124,12 @@ func keptStatus(tx *store.Tx, old *api.Service, spec *api.ServiceSpec) *api.Upda
 	return status
 }
 
-// withoutFailureLabel removes kinds.FailedUpdateLabel from a spec, and reports whether it was there.
-func withoutFailureLabel(spec *api.ServiceSpec) (_ *api.ServiceSpec, had bool) {
-	_, had = spec.GetAnnotations().Labels[kinds.FailedUpdateLabel]
+// withoutLabel removes a label from a spec, and reports whether it was there.
+func withoutLabel(spec *api.ServiceSpec, label string) (_ *api.ServiceSpec, had bool) {
+	_, had = spec.GetAnnotations().Labels[label]
 	if had {
 		spec = spec.Copy()
-		delete(spec.Annotations.Labels, kinds.FailedUpdateLabel)
+		delete(spec.Annotations.Labels, label)
 	}
 	return spec, had
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/servicelabel"
 	"holdfast/manager/state/store"
 )
@@ -29,8 +30,10 @@ func (from Source) admit(tx *store.Tx, old, spec *api.ServiceSpec) error {
 	if store.Verbatim(tx) {
 		return nil
 	}
-	if plain, had := withoutFailureLabel(spec); had { // a client may have copied it from any service
-		*spec = *plain
+	for _, shown := range []string{kinds.FailedUpdateLabel, kinds.StoppedLabel} { // a client may have copied them from any service
+		if plain, had := withoutLabel(spec, shown); had {
+			*spec = *plain
+		}
 	}
 	if from == Earlier {
 		old = spec // nothing in it is new

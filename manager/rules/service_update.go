@@ -40,6 +40,9 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	if spec == nil {
 		return nil, errcode.Empty.At("spec").On(store.Services.Noun(), id)
 	}
+	if err := checkStoppedLabel(old, spec); err != nil {
+		return nil, err
+	}
 	s := *old
 	s.Spec = *spec
 	credentials.Keep(&s.Spec.Task, &old.Spec.Task)
@@ -55,6 +58,7 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 		return old, err
 	}
 	s.UpdateStatus = from.statusAfter(tx, old, &s.Spec)
+	from.startIfScaled(tx, old, &s)
 	if from == Earlier {
 		versionrecord.RecordRollback(tx, old, &s, 0)
 	}
@@ -283,6 +287,7 @@ func updateService(tx *store.Tx, given *api.Service) (*api.Service, error) {
 		if err := from.admit(tx, &old.Spec, &s.Spec); err != nil {
 			return nil, err
 		}
+		from.startIfScaled(tx, old, &s)
 	}
 	if s.SpecVersion.Equal(old.SpecVersion) {
 		_, err = Edited.changeSpec(tx, old, &s)
@@ -303,4 +308,5 @@ func keepRecords(old, s *api.Service) {
 	s.LeftData, s.Verdict = old.LeftData, old.Verdict
 	s.PreviousSpecAborted, s.CanaryDroppedAt = old.PreviousSpecAborted, old.CanaryDroppedAt
 	s.FailedCanary, s.Rotations, s.SuspendedByDeployment = old.FailedCanary, old.Rotations, old.SuspendedByDeployment
+	s.StoppedAt, s.StartedAt = old.StoppedAt, old.StartedAt
 }

@@ -93,7 +93,7 @@ func previousSpecWith(s *api.Service, earlier *api.RolledOut) (api.ServiceSpec, 
 // count, because its spec has run before. Nor does a change of a stopped service, whose data may have been migrated for it.
 func triesAnotherProgram(s *api.Service, earlier *api.RolledOut) bool {
 	isRestored := func(r *api.VersionRecord) bool { return r.Rollback && r.Revision == s.Meta.SpecVersion.Index }
-	isUnderWay := progress.IsUnfinished(s.UpdateStatus) || (s.Verdict != nil && !progress.IsStopped(s))
+	isUnderWay := progress.IsUnfinished(s.UpdateStatus) || (s.Verdict != nil && !progress.WantsNoTasks(s))
 	if !isUnderWay || earlier.Task == nil || slices.ContainsFunc(s.VersionRecords, isRestored) {
 		return false
 	}

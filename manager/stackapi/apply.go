@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/allocator"
 	"holdfast/manager/rules"
 	"holdfast/manager/state"
@@ -31,6 +32,7 @@ type deployment struct {
 	released    map[string]bool // IDs of the secrets and configs that a release uses
 	ownServices map[string]bool // IDs of the stack's services
 	unpromoted  bool            // the deployed release is pending, and a spec of it has not been promoted
+	hadStopped  bool            // one of the services was stopped
 
 	lineage *lineage
 	was     *snapshot // the stack when the transaction began; nil for a removal
@@ -43,6 +45,10 @@ type deployment struct {
 	// For a deployment from files: the fields of DeployResponse with these names.
 	keptRotations, undoneRotations []string
 	collisions                     []*holdfast.NameCollision
+
+	// The fields of DeployResponse with these names.
+	started bool
+	stopped []string
 
 	// refs holds the objects that services may refer to, by the noun of their kind, then by their name in lower case.
 	refs map[string]map[string]ref
@@ -80,6 +86,7 @@ func newDeployment(tx *store.Tx, stack string) *deployment {
 	d.lineage = newLineage(tx, stack, d.releases, store.Verbatim(tx) || rules.Follows(tx) != "")
 	for o := range find(tx, store.Services, store.ByStack(stack)) {
 		d.ownServices[o.ID] = true
+		d.hadStopped = d.hadStopped || progress.IsStopped(o)
 		d.unpromoted = d.unpromoted || isUnpromoted(tx, d.releases.deployed(), o)
 	}
 	return d

@@ -66,9 +66,10 @@ type Config struct {
 	Key []byte
 }
 
-// Server implements holdfast.StacksServer.
+// Server implements holdfast.StacksServer and holdfast.StopsServer.
 type Server struct {
 	holdfast.UnimplementedStacksServer
+	holdfast.UnimplementedStopsServer
 	store  Store
 	reader Reader
 	key    []byte
@@ -96,7 +97,7 @@ func (s *Server) Deploy(ctx context.Context, r *holdfast.DeployRequest) (*holdfa
 	if p.release, err = newRelease(r); err != nil {
 		return nil, err
 	}
-	return s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error { return d.applyRequest(p) })
+	return s.deploy(ctx, r.Name, r.DryRun, func(d *deployment) error { return d.applyAndStart(p) })
 }
 
 // errDryRun ends the transaction of a dry run, so that nothing is written. The store returns it only
@@ -109,7 +110,11 @@ func (s *Server) deploy(
 ) (*holdfast.DeployResponse, error) {
 	d, result, err := s.update(ctx, stack, dryRun, func(d *deployment) error {
 		d.was = takeSnapshot(d.tx, stack)
-		return run(d)
+		err := run(d)
+		if d.hadStopped {
+			d.stopped = stoppedNames(d.tx, stack)
+		}
+		return err
 	})
 	switch {
 	case dryRun && errors.Is(err, errDryRun):
@@ -133,6 +138,7 @@ func (s *Server) deploy(
 	}
 	resp := &holdfast.DeployResponse{Revision: result.Revision, Changes: sorted(d.changes), Release: d.release, RollbackOf: d.rollbackOf}
 	resp.KeptRotations, resp.UndoneRotations, resp.Collisions = d.keptRotations, d.undoneRotations, d.collisions
+	resp.Started, resp.Stopped = d.started, d.stopped
 	resp.Kept, err = s.diff(who, d.target, d.result, false)
 	return resp, err
 }

@@ -155,7 +155,7 @@ func (s *snapshot) isStable(at time.Time) bool {
 
 		// A failed update that has recovered cannot converge while its pause holds back a rotation.
 		hasRecovered := v.GetCause() == api.Verdict_RECOVERED && v.StableAt != nil
-		works := v.GetState() == api.Verdict_STABLE && (v.Converged || hasRecovered || progress.IsStopped(o))
+		works := v.GetState() == api.Verdict_STABLE && (v.Converged || hasRecovered || progress.WantsNoTasks(o))
 		if servicespec.IsJob(&o.Spec) {
 			works = o.Spec.Schedule != nil || servicespec.LastJobRun(o).GetOutcome() == api.JobRun_COMPLETE
 		}

@@ -85,6 +85,9 @@ func newTrial(tx store.ReadTx, stack string, release *api.Release, now time.Time
 	log, hasLog := store.LogOf(tx)
 	for _, o := range services().ofStack(tx, stack) {
 		s := &subject{Service: o}
+		if !joined.IsZero() {
+			t.begins = latest(t.begins, store.Time(o.StartedAt))
+		}
 		if hasLog {
 			s.untried = untried(log, release, o)
 		}
@@ -148,12 +151,17 @@ func (t *trial) judge() finding {
 	}
 	var failures []string
 	var late []*subject
-	settled := true
+	stopped := slices.DeleteFunc(slices.Clone(t.services), func(s *subject) bool { return !progress.IsStopped(s.Service) })
+	settled, awaitsStart := true, false
 	for _, s := range t.services {
 		why, stuck, rollout := "", s.stuck(t.nodes), servicestate.OfRollout(s.Service)
 		switch {
 		case s.Spec.Schedule != nil: // its runs are not part of the deployment
 		case s.isExcused:
+		case rollout == servicestate.Stopped:
+			awaitsStart = awaitsStart || progress.WasStoppedUntried(s.Service, t.release)
+		case s.waitsFor(stopped):
+			awaitsStart = true
 		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
 		case t.isUndone(s):
@@ -177,6 +185,9 @@ func (t *trial) judge() finding {
 		if why != "" {
 			failures = append(failures, s.says(why))
 		}
+	}
+	if awaitsStart { // the late services may only lack the stopped ones
+		return finding{failure: strings.Join(failures, "; ")}
 	}
 	if len(failures) == 0 && len(late) > 0 {
 		failures = t.giveUp(late)
@@ -268,7 +279,7 @@ func (s *subject) stuck(nodes map[string]*api.Node) *api.Task {
 
 // isSettled reports whether a service whose tasks are as wanted has converged, and the controllers have ended its update.
 func (t *trial) isSettled(s *subject) bool {
-	if progress.IsStopped(s.Service) || servicespec.IsJob(&s.Spec) {
+	if progress.WantsNoTasks(s.Service) || servicespec.IsJob(&s.Spec) {
 		return t.over(t.begins.Add(progress.Stay(s.Service, s.count)))
 	}
 
@@ -318,9 +329,7 @@ func (t *trial) giveUp(late []*subject) (failures []string) {
 
 // waitsFor reports whether a service cannot go on because it depends on one of some others.
 func (s *subject) waitsFor(others []*subject) bool {
-	return progress.AwaitsDependency(s.Service, s.tasks) && slices.ContainsFunc(s.Spec.DependsOn, func(need *api.Dependency) bool {
-		return slices.ContainsFunc(others, func(other *subject) bool { return strings.EqualFold(other.Spec.Annotations.Name, need.Service) })
-	})
+	return slices.ContainsFunc(others, func(other *subject) bool { return progress.WaitsFor(s.Service, s.tasks, other.Service) })
 }
 
 func (t *trial) isUp(one *api.Task) bool { return task.Up(one, t.nodes[one.NodeID]) }

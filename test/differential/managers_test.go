@@ -222,7 +222,7 @@ func (m *managers) refresh() error {
 			IsReplicated: s.Spec.GetReplicated() != nil, Replicas: int(s.Spec.GetReplicated().GetReplicas()),
 			Monitor: int(s.Spec.Update.GetMonitor().GetSeconds()),
 		}
-		isStopped := progress.IsStopped(s) && !progress.IsRollback(s.UpdateStatus)
+		isStopped := progress.WantsNoTasks(s) && !progress.IsRollback(s.UpdateStatus)
 		if status := s.UpdateStatus; status != nil && !progress.IsHidden(s) && !isStopped { // as package dockerview does
 			shown.Update = status.State.String()
 		}

@@ -67,6 +67,7 @@ func (m *Manager) serve(p *process) {
 	holdfast.RegisterPlacementServer(server, &controllers.Server{Store: m.store})
 	holdfast.RegisterHomesServer(server, &controllers.Server{Store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
+	holdfast.RegisterStopsServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))
 
 	if m.options.Register != nil {

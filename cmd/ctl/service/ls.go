@@ -150,7 +150,7 @@ func addRuns(notes map[string]string, services []kinds.Object) {
 func addUpdates(notes map[string]string, services []kinds.Object) {
 	texts := map[servicestate.State]string{
 		servicestate.Canary: "canary: waiting for ctl service promote", servicestate.Paused: "update paused: waiting for ctl service resume",
-		servicestate.UpdateFailed: "update failed", servicestate.RollbackFailed: "rollback failed",
+		servicestate.UpdateFailed: "update failed", servicestate.RollbackFailed: "rollback failed", servicestate.Stopped: "stopped",
 	}
 	for _, o := range services {
 		s, _ := o.(*api.Service)

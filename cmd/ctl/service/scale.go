@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/deploy/stopping"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
@@ -24,7 +25,7 @@ func newScale(env *command.Env) *cobra.Command {
 		Use:   "scale [flags] NAME|ID=REPLICAS…",
 		Short: "Scale services to a number of replicas",
 		Long: "Scale services to a number of replicas. Scaling does not interrupt an update in progress or resume a paused update.\n" +
-			"When ctl scales a service to 0, it waits until the containers have stopped.\n\n" +
+			"When ctl scales a service to 0, it waits until the containers have stopped. Any other number starts a stopped service.\n\n" +
 			rollout.Help,
 		Example: "  ctl service scale web=5 api=3",
 		Args:    usage.MinArgs(1),
@@ -52,6 +53,9 @@ func runScale(ctx context.Context, env *command.Env, c *client.Client, wait *rol
 		s, err := changeSpec(ctx, env, c, name, &api.UpdateServiceRequest{}, func(spec *api.ServiceSpec) error {
 			return change.Replicas(spec, wanted[arg])
 		})
+		if err == nil {
+			s, err = stopping.StartScaled(ctx, c, s)
+		}
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/oneoff"
+	"holdfast/cmd/ctl/internal/deploy/stopping"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/cmd/ctl/internal/taskexec"
@@ -23,6 +24,8 @@ func New(env *command.Env) *cobra.Command {
 		past.NewDiff(env, kinds.Service()),
 		newUpdate(env),
 		newRestart(env),
+		stopping.Services.NewStop(env),
+		stopping.Services.NewStart(env),
 		newScale(env),
 		newRebalance(env),
 		newHome(env),

@@ -13,6 +13,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/deploy/stopping"
 	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/volumecheck"
@@ -168,6 +169,13 @@ func (o *updateOptions) printUpdated(env *command.Env, stored *api.ServiceSpec, 
 // awaitUpdate chooses what the command waits for after it has updated a service.
 func (o *updateOptions) awaitUpdate(ctx context.Context, env *command.Env, c *client.Client, updated *api.Service) error {
 	scales, editsMore := o.edits.fs.Changed("replicas"), o.edits.anyBut("replicas")
+	if scales {
+		var err error
+		if updated, err = stopping.StartScaled(ctx, c, updated); err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case scales && editsMore && progress.HasFailed(updated.UpdateStatus):
 		// The managers take a spec that differs only in its replicas for a scaling. The same spec again resumes the update.

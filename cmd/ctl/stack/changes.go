@@ -7,12 +7,14 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/past"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
 
 // printDeployed prints what a deployment changed, or would change in a dry run. canRollBack says whether a rollback would undo it.
 func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, dryRun, canRollBack bool) error {
+	defer noteStopped(env, stack, r, dryRun)
 	if dryRun {
 		return printDryRun(env, stack, r)
 	}
@@ -33,6 +35,21 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 		return nil
 	}
 	return env.Printf("release %d\nrevision %d", r.Release, r.Revision)
+}
+
+// noteStopped says what a deployment does with the stopped services of a stack.
+func noteStopped(env *command.Env, stack string, r *holdfast.DeployResponse, dryRun bool) {
+	switch {
+	case env.Quiet():
+	case r.Started && dryRun:
+		env.Notef("the stack %s is stopped, and would be started", stack)
+	case r.Started:
+		env.Notef("the stack %s was stopped, and is started now", stack)
+	case len(r.Stopped) == 1:
+		env.Notef("%s", progress.StaysStopped(r.Stopped[0]))
+	case len(r.Stopped) > 1:
+		env.Notef("%s stay stopped; to start them: ctl stack start %s", display.And(r.Stopped), display.ShellWord(stack))
+	}
 }
 
 // noteRemoved names what a deployment has pruned, which docker would have left, and says how to get it back.

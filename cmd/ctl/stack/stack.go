@@ -9,6 +9,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/stopping"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -31,6 +32,8 @@ func New(env *command.Env) *cobra.Command {
 		newGet(env),
 		newRollback(env),
 		newPromote(env),
+		stopping.Stacks.NewStop(env),
+		stopping.Stacks.NewStart(env),
 		newRm(env),
 		newConfig(env),
 	)

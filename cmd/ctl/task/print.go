@@ -67,7 +67,13 @@ func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client,
 	for i, column := range view.Columns {
 		switch column.Title {
 		case "NODE":
-			view.Columns[i].Value = func(o kinds.Object) string { return p.node(asTask(o)) }
+			view.Columns[i].Value = func(o kinds.Object) string {
+				t := asTask(o)
+				if p.nodes[t.NodeID] == nil && env.Printer().Fits() {
+					return env.Printer().ID(t.NodeID)
+				}
+				return p.node(t)
+			}
 		case "NAME":
 			view.Columns[i].Brief = func(o kinds.Object) string { return p.briefName(asTask(o)) }
 		}

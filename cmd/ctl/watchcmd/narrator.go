@@ -190,6 +190,10 @@ func (n *narrator) serviceNews(ctx context.Context, ev client.Event, before, s *
 	isScaled := progress.WantedSlots(before) != progress.WantedSlots(s) && servicespec.SameButForReplicas(&before.Spec, &s.Spec)
 
 	switch {
+	case changed == "" && progress.IsStopped(s) && !progress.IsStopped(before):
+		return "stopped" + by(ev)
+	case changed == "" && progress.IsStopped(before) && !progress.IsStopped(s):
+		return "started" + by(ev)
 	case changed == "":
 		return n.env.Printer().Prose(rolloutNews(ev, before, s))
 	case slices.ContainsFunc(s.VersionRecords, isThisRollback):

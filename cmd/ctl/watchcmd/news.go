@@ -34,7 +34,7 @@ func by(ev client.Event) string {
 func taskNews(ev client.Event, t *api.Task, node *api.Node) string {
 	before := ev.Previous.GetTask().GetStatus()
 	isNew := ev.Previous == nil || before.State != t.Status.State || before.Err != t.Status.Err
-	if ev.Action == holdfast.Action_ACTION_REMOVE || !isNew {
+	if ev.Action == holdfast.Action_ACTION_REMOVE || !isNew || task.Parked(t) {
 		return ""
 	}
 

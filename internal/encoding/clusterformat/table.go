@@ -23,6 +23,8 @@ func Settings() Fields {
 		NewField[api.ClientScope]("Allow", "certificates that may read variables or logs"),
 		NewField[api.Drain]("StopBoundTasks", "drains that stop only the tasks with local data"),
 		NewField[api.Extension]("IndexedLabels", "indexes of labels"),
+		NewField[api.Service]("StartedAt", "stopped services"),
+		NewField[api.Service]("StoppedAt", "stopped services"),
 		NewField[holdfast.Object_LocalVolume]("LocalVolume", "records of local volumes"),
 	}
 }

@@ -17,7 +17,7 @@ const HandBackQuestion = "Hand the cluster back to Docker?"
 const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
 
 // AcceptUsage describes the flag --accept.
-const AcceptUsage = "continue even though the service with this `NAME` has held canaries, or secrets as variables; can be repeated"
+const AcceptUsage = "continue even though the service with this `NAME` is stopped, or has held canaries or secrets as variables; can be repeated"
 
 // HandBackState describes a state of a hand-back, as holdfast.StatusResponse names it.
 func HandBackState(state string) string {
@@ -56,7 +56,20 @@ func AwaitedIn(r *holdfast.StatusResponse) string {
 
 // CheckAccepted fails unless the user has accepted each service that a hand-back would harm.
 func CheckAccepted(plan *holdfast.HandBackResponse, accepted []string) error {
-	return cmp.Or(checkCanaries(plan.HeldCanaries, accepted), CheckSecretVariables(plan.SecretVariables, accepted))
+	return cmp.Or(
+		checkCanaries(plan.HeldCanaries, accepted), CheckSecretVariables(plan.SecretVariables, accepted), checkStopped(plan.Stopped, accepted),
+	)
+}
+
+// checkStopped fails unless each stopped service is accepted.
+func checkStopped(stopped, accepted []string) error {
+	open := without(stopped, accepted)
+	if len(open) == 0 {
+		return nil
+	}
+	return errkind.New(errkind.Refused, "Docker would start these services, which are stopped, so nothing was changed: %s",
+		strings.Join(open, ", ")).
+		WithHint("start or remove them, or add: --accept %s", strings.Join(open, ","))
 }
 
 // checkCanaries fails unless each service whose update is held at the canary stage is accepted. Docker cannot hold an update, so the

@@ -18,6 +18,10 @@ const ImageLabel = "com.docker.stack.image"
 // back the spec that it has read, with the label, while docker stack deploy builds its spec from a file.
 const FailedUpdateLabel = "holdfast-update-failed"
 
+// StoppedLabel is a label that Docker's clients see on a service that is stopped. It is never stored. An update without it starts the
+// service, for the same reason as with FailedUpdateLabel.
+const StoppedLabel = "holdfast.stopped"
+
 // stack is the field of all kinds that can belong to a stack.
 func stack[T Typed[T]]() Field[T] {
 	return Field[T]{Name: "stack", Values: func(o T) []string { return one(o.Annotated().Labels[StackLabel]) }}

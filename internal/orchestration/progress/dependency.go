@@ -2,6 +2,7 @@ package progress
 
 import (
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
@@ -16,6 +17,12 @@ func NeedsDependencies(s *api.Service, tasks []*api.Task) bool {
 	}
 	returns := s.UpdateStatus.GetState() == api.UpdateStatus_ROLLBACK_STARTED || servicespec.AsksForRolledOut(s)
 	return !returns && !slices.ContainsFunc(tasks, hasRun)
+}
+
+// WaitsFor reports whether a service is held back, and depends on another one.
+func WaitsFor(s *api.Service, tasks []*api.Task, other *api.Service) bool {
+	isOther := func(need *api.Dependency) bool { return strings.EqualFold(need.Service, other.Spec.Annotations.Name) }
+	return !IsStopped(s) && slices.ContainsFunc(s.Spec.DependsOn, isOther) && AwaitsDependency(s, tasks)
 }
 
 // AwaitsDependency reports whether the controllers hold back the update or a task of a service because of a dependency.

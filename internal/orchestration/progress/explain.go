@@ -17,6 +17,8 @@ import (
 func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []string {
 	replicas := ReplicasOf(s, slices.Values(tasks), nodes)
 	switch {
+	case IsStopped(s):
+		return explainStopped(s, tasks, nodes)
 	case servicespec.JobWaits(s) && replicas.Running > 0:
 		return append(Runs(s), summary(s, tasks, replicas))
 	case servicespec.JobWaits(s):
@@ -80,7 +82,7 @@ func Unmoved(tasks []*api.Task) (all []string) {
 // LacksSlots reports whether a replicated service or a running job has fewer slots than it asks for. Only the managers know whether the
 // cluster's task limit is the reason. The tasks must be sorted as by task.Sort.
 func LacksSlots(s *api.Service, tasks []*api.Task) bool {
-	return occupiedSlots(tasks) < WantedSlots(s) && !servicespec.JobWaits(s)
+	return occupiedSlots(tasks) < WantedSlots(s) && !servicespec.JobWaits(s) && !IsStopped(s)
 }
 
 // LargeChange is the number of slots above which a change of a service takes turns with other large changes.
@@ -94,7 +96,7 @@ func AwaitsTurn(s *api.Service, tasks []*api.Task) string {
 	if occupied > wanted {
 		verb, n = "removed", occupied-wanted
 	}
-	if s.Spec.GetReplicated() == nil || n <= LargeChange {
+	if s.Spec.GetReplicated() == nil || IsStopped(s) || n <= LargeChange {
 		return ""
 	}
 	return fmt.Sprintf("%d tasks have not been %s yet; a change of more than %d tasks waits for its turn among other large changes",

@@ -31,6 +31,7 @@ func Runs(s *api.Service) (lines []string) {
 		}
 	}
 	switch {
+	case IsStopped(s):
 	case s.Spec.Schedule.GetSuspended():
 		lines = append(lines, "the schedule is suspended")
 	case s.NextRun != nil:

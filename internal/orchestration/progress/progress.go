@@ -36,6 +36,9 @@ func (c Count) String() string { return fmt.Sprintf("%d out of %d tasks", c.Good
 
 // Of counts the tasks of a service. nodes has the nodes by ID.
 func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count) {
+	if IsStopped(s) {
+		return ofStopped(tasks, nodes)
+	}
 	if s.Spec.Schedule != nil && !servicespec.JobRuns(s) { // the job is as it should be, and runs when it is due
 		return Count{}
 	}
@@ -66,11 +69,11 @@ func Of(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) (c Count)
 	return c
 }
 
-// OfScaling counts the slots of a replicated service that was scaled during a rolling update. A slot is good if it runs, with any spec.
+// OfScaling counts the slots of a service that was scaled or started during a rolling update. A slot is good if it runs, with any spec.
 func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Count {
 	slots, good := map[task.Slot]bool{}, map[task.Slot]bool{}
 	for _, t := range tasks {
-		if !task.Current(t) {
+		if !Counts(s, t, nodes) {
 			continue
 		}
 		slots[task.SlotOf(t)] = true
@@ -79,6 +82,9 @@ func OfScaling(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) Co
 		}
 	}
 	wanted := int(s.Spec.GetReplicated().GetReplicas()) //nolint:gosec // limited by the managers
+	if s.Spec.GetGlobal() != nil {
+		wanted = len(slots)
+	}
 	return Count{Good: len(good), Wanted: wanted, Others: len(slots) - len(good)}
 }
 
@@ -197,9 +203,9 @@ func HasFailed(u *api.UpdateStatus) bool { return IsPaused(u) && !IsHeld(u) }
 // IsDismissed reports whether an update has failed, but no longer concerns Docker's clients, because its service was scaled since.
 func IsDismissed(u *api.UpdateStatus) bool { return HasFailed(u) && u.Dismissed }
 
-// IsStopped reports whether a service is scaled to zero.
-func IsStopped(s *api.Service) bool {
-	return s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0
+// WantsNoTasks reports whether a service is stopped, or is scaled to zero.
+func WantsNoTasks(s *api.Service) bool {
+	return IsStopped(s) || (s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0)
 }
 
 // IsBlocked reports whether the update of a service has failed, or waits for a job that has.

@@ -58,6 +58,8 @@ func reasonsOf(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node, co
 func needsReason(s *api.Service, t, newest *api.Task, nodes map[string]*api.Node) bool {
 	node := nodes[t.NodeID]
 	switch {
+	case IsStopped(s):
+		return false
 	case !task.Current(t):
 		return task.Lost(t, node) && task.Live(newest) && !task.Running(newest)
 	case task.Ended(t) && ofEarlierRun(s, t):

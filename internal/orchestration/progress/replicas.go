@@ -44,7 +44,7 @@ func ReplicasOf(s *api.Service, tasks iter.Seq[*api.Task], nodes map[string]*api
 		}
 		r.Desired = min(mode.ReplicatedJob.GetMaxConcurrent(), total-r.Completed)
 	}
-	if servicespec.JobWaits(s) {
+	if servicespec.JobWaits(s) || IsStopped(s) {
 		r.Desired = 0
 	}
 	return r

@@ -7,9 +7,11 @@ import (
 )
 
 // OfRollout returns the state that a service's update or its last run is in, or "" if neither needs attention. Whoever waits for a service
-// has nothing more to expect in a state with the level Failure.
+// has nothing more to expect in a state with the level Failure. Both rest while the service is Stopped.
 func OfRollout(s *api.Service) State {
 	switch u := s.UpdateStatus; {
+	case progress.IsStopped(s):
+		return Stopped
 	case progress.HasFailed(u) && s.Verdict.GetCause() == api.Verdict_RECOVERED:
 		return ""
 	case u.GetState() == api.UpdateStatus_PAUSED && progress.HasFailed(u):

@@ -38,6 +38,7 @@ const (
 	Running        State = "running"
 	Scheduled      State = "scheduled"
 	Complete       State = "complete"
+	Stopped        State = "stopped"
 	NoTasks        State = "no tasks"
 )
 
@@ -146,7 +147,7 @@ func HasLetDown(s *api.Service, t *api.Task, nodes map[string]*api.Node) bool {
 // stateOf summarizes a service. A failure counts only while it is the last thing that has happened.
 func stateOf(s *api.Service, r progress.Replicas, short shortfall) State {
 	switch rollout := OfRollout(s); {
-	case rollout.Level() == Failure:
+	case rollout.Level() == Failure, rollout == Stopped:
 		return rollout
 	case short == troubled && r.Running == 0:
 		return Down

@@ -32,6 +32,9 @@ func Unsupported(t *api.Task) bool {
 	return t.SlotState.GetWait() == api.SlotState_UNSUPPORTED || inFormat1
 }
 
+// Parked reports whether a task only keeps the slot of a stopped service. It never gets an engine.
+func Parked(t *api.Task) bool { return t.SlotState.GetWait() == api.SlotState_STOPPED }
+
 // Reserved returns the sum of the reservations of those tasks that hold resources on their nodes.
 func Reserved(tasks []*api.Task) (nanoCPUs, memory int64) {
 	for _, t := range tasks {

@@ -23,6 +23,13 @@ func serviceLines(before, after *api.Service) (lines []line) {
 		lines = append(lines, line{level, message, after.ID, attrs})
 	}
 
+	switch was, is := progress.IsStopped(before), progress.IsStopped(after); {
+	case is && !was:
+		add(slog.LevelInfo, "a service was stopped", after.Meta.Generation)
+	case was && !is:
+		add(slog.LevelInfo, "a service was started", after.Meta.Generation)
+	}
+
 	// The failure and the start of the automatic rollback are one change, which has replaced the version that failed.
 	if progress.WasRolledBack(after) && !progress.WasRolledBack(before) && progress.IsRollback(after.UpdateStatus) {
 		add(slog.LevelWarn, "an update failed, and is being rolled back", before.Meta.Generation)

@@ -48,13 +48,13 @@ func layout() commandline.Layout {
 			{Title: "Store", Commands: []string{"extension", "lock", "resource"}},
 		},
 		"ctl service": {
-			{Title: "Deploy", Commands: []string{"create", "home", "move", "rebalance", "restart", "rm", "scale", "update"}},
+			{Title: "Deploy", Commands: []string{"create", "home", "move", "rebalance", "restart", "rm", "scale", "start", "stop", "update"}},
 			{Title: "Control updates", Commands: []string{"pause", "promote", "restore", "resume", "rollback", "wait"}},
 			{Title: "Diagnose", Commands: []string{"describe", "diff", "history", "inspect", "logs", "ls", "ps", "runs", "why"}},
 			{Title: "Work in containers", Commands: []string{"cp", "exec", "run", "stats", "top"}},
 		},
 		"ctl stack": {
-			{Title: "Deploy", Commands: []string{"config", "deploy", "promote", "rm", "rollback", "wait"}},
+			{Title: "Deploy", Commands: []string{"config", "deploy", "promote", "rm", "rollback", "start", "stop", "wait"}},
 			{Title: "Diagnose", Commands: []string{"describe", "diff", "get", "history", "logs", "ls", "ps", "services", "why"}},
 		},
 		"ctl resource": {

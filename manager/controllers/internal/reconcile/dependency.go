@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 )
 
@@ -21,6 +22,8 @@ type Unmet struct {
 	SparesRestarts bool
 	// IsMissing means that there is no such service.
 	IsMissing bool
+	// IsStopped means that a user has stopped the service.
+	IsStopped bool
 	// FailedJob is the name of the dependency if that is a job which has failed, and does not run again by itself.
 	FailedJob string
 }
@@ -36,6 +39,7 @@ func (u Unmet) And(other Unmet) Unmet {
 	return Unmet{
 		Why: u.Why, NeedsRoom: u.NeedsRoom || other.NeedsRoom, FailedJob: cmp.Or(u.FailedJob, other.FailedJob),
 		SparesRestarts: u.SparesRestarts && other.SparesRestarts, IsMissing: u.IsMissing && other.IsMissing,
+		IsStopped: u.IsStopped && other.IsStopped,
 	}
 }
 
@@ -52,6 +56,9 @@ func Dependency(need *api.Dependency, s *api.Service, tasks []*api.Task, c Clust
 	}
 	if isMet(need, s, tasks, c) {
 		return Unmet{}
+	}
+	if progress.IsStopped(s) {
+		return Unmet{Why: why + ": it is stopped", NeedsRoom: true, IsStopped: true, SparesRestarts: servicespec.JobAwaitsRetry(s)}
 	}
 
 	hasTasks := slices.ContainsFunc(tasks, func(t *api.Task) bool {

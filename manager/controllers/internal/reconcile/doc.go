@@ -21,6 +21,7 @@
 //   - The rollout is the rolling update or rollback that goes on. It gives each outdated slot a turn, in which its task is replaced.
 //   - The trial of a slot says whether its first new task in the rollout has stayed up, or has failed.
 //   - Canaries are the slots that get a new spec first. The rollout is then held until it is promoted. That is unrelated to held tasks.
+//   - A task is parked if it only keeps the slot of a stopped service. pass.runStopped replaces stages 2 to 6 for such a service.
 //
 // # Stages
 //

@@ -83,7 +83,7 @@ func (e *editor) withdrawCanary(s *slot) {
 
 // fill gives a first task to each of some vacant slots, and adds those to the table that are not in it.
 func (e *editor) fill(table *slotTable, vacant []task.Slot) {
-	if len(vacant) == 0 {
+	if len(vacant) == 0 || e.gate.isStopped {
 		return
 	}
 	known, next := table.index(), e.templates.forAddedSlot()

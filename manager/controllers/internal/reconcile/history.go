@@ -68,6 +68,9 @@ func (h history) tasksPerSlot() int {
 func (h history) needed(s *slot) int {
 	awaitsNode := s.current != nil && !task.Assigned(s.current.Task)
 	switch {
+	case s.current != nil && task.Parked(s.current.Task):
+		// One task has the logs and the anonymous volumes, and shows a later update which spec has run.
+		return 1
 	case len(h.spec.DependsOn) > 0:
 		// One task shows that the service has started before.
 		return 1

@@ -13,6 +13,8 @@ type Input struct {
 	// Namesakes are the tasks of removed services with the same name. Only a service that never allows two copies needs them.
 	Namesakes  []*api.Task
 	Dependency Unmet
+	// Dependents are the tasks of the stopped services that depend on this one, also indirectly. Only a stopped service needs them.
+	Dependents []*api.Task
 	Cluster    Cluster
 	Balancer   Balancer
 

@@ -78,7 +78,7 @@ func (j judge) conclude(found *survey, stoppedFirst api.UpdateProgress_StoppedFi
 	// No task is no evidence. The slots that are added later must still be monitored, and must not pass a dependency.
 	r := j.rollout
 	isOpen := j.service.Verdict != nil && j.service.Verdict.State != api.Verdict_STABLE
-	isUntried := isOpen && progress.IsStopped(j.service) && r.before != nil && !r.rollback && !r.returns
+	isUntried := isOpen && progress.WantsNoTasks(j.service) && r.before != nil && !r.rollback && !r.returns
 	awaitsDependency := r.withholdsSpec && found.hold == api.UpdateProgress_DEPENDENCY
 	if !found.done() || (found.slots == 0 && (isUntried || awaitsDependency)) {
 		return j.watchProgress(found, stoppedFirst)

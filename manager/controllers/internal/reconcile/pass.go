@@ -35,6 +35,8 @@ type pass struct {
 	otherMode       func() []*draft
 	runsEarlierSpec func() bool
 
+	awaitsFirstStart func() bool
+
 	// The stages leave these for the collector.
 	wakeTimes    []time.Time
 	watchesNodes bool
@@ -58,6 +60,7 @@ func newPass(in Input) *pass {
 
 	p.unsupported = sync.OnceValue(func() string { return in.Cluster.Unsupported(in.Service) })
 	p.hasStarted = sync.OnceValue(func() bool { return hasStarted(in.Service, in.Tasks) })
+	p.awaitsFirstStart = sync.OnceValue(func() bool { return awaitsFirstStart(in.Service, in.Tasks) })
 	p.slotsOn = sync.OnceValue(p.slots.countByNode)
 	p.otherMode = sync.OnceValue(func() []*draft { return tasksWithOtherEndpointMode(p.spec, p.slots.all) })
 	p.runsEarlierSpec = sync.OnceValue(p.slots.runsEarlierSpec)

@@ -6,6 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/task"
 	"holdfast/manager/internal/rules/jobrun"
 )
 
@@ -19,6 +21,10 @@ func Service(in Input) Result {
 	case in.Service == nil:
 		for _, s := range p.slots.all {
 			s.vacate(p.clock)
+		}
+	case progress.IsStopped(in.Service):
+		if t := p.runStopped(); t != nil {
+			return t.result(in.Service)
 		}
 	case p.spec.isJob():
 		p.runJob()
@@ -117,6 +123,9 @@ func (p *pass) scale() []*slot {
 func (p *pass) advance(slots []*slot) {
 	decider, editor := p.decider(), p.editor()
 	for _, s := range slots {
+		if task.Parked(s.current.Task) {
+			editor.renew(s)
+		}
 		p.homes.record(s.current)
 		if decider.needsRetry(s) {
 			editor.retry(s)

@@ -119,5 +119,6 @@ func (p *pass) startGate() startGate {
 		spec: p.spec, rollout: p.rollout, outages: p.outages, dependency: p.in.Dependency, namesakes: p.slots.namesakes,
 		guard: p.guard, wasStable: wasStable(p.in.Service), unsupported: p.unsupported, hasStarted: p.hasStarted, otherMode: p.otherMode,
 		writers: p.writers(), rival: p.in.Cluster.Rival, clock: p.clock,
+		isStopped: progress.IsStopped(p.in.Service), awaitsFirstStart: p.awaitsFirstStart,
 	}
 }

@@ -28,6 +28,9 @@ type startGate struct {
 	namesakes  map[string][]*draft // see slotTable.namesakes
 
 	wasStable bool // whether an earlier version of the service has worked
+	isStopped bool
+
+	awaitsFirstStart func() bool // whether no task has run since the service was started after a stop
 
 	unsupported func() string   // what the service asks for that is not implemented, or ""
 	hasStarted  func() bool     // whether a task has run with the present spec
@@ -39,6 +42,10 @@ type startGate struct {
 // tryStart lets the held task of a slot start, or records what it waits for.
 func (g startGate) tryStart(s *slot) {
 	t := s.current
+	if g.isStopped {
+		t.Status.Message, t.Status.Err, t.SlotState.Wait = "stopped", whyStopped, api.SlotState_STOPPED
+		return
+	}
 	// Such a task stays NEW, so that no engine gets it.
 	if t.Status.State == api.TaskState_NEW && !t.outdated && g.unsupported() != "" {
 		t.Status.Message, t.Status.Err, t.SlotState.Wait = "waits", g.unsupported(), api.SlotState_UNSUPPORTED
@@ -198,6 +205,8 @@ func (g startGate) dependencyOf(t *draft) Unmet {
 		return Unmet{}
 	case !hasRunBefore:
 		return need
+	case g.awaitsFirstStart() && !need.SparesRestarts && !need.IsStopped: // a start keeps the order, however slow a dependency is
+		return need
 	case need.SparesRestarts, g.clock.passed(store.Time(t.Meta.CreatedAt).Add(dependencyPatience)):
 		return Unmet{}
 	}
@@ -207,6 +216,12 @@ func (g startGate) dependencyOf(t *draft) Unmet {
 // hasStarted reports whether a task of a service has run as the service should now.
 func hasStarted(s *api.Service, tasks []*api.Task) bool {
 	return slices.ContainsFunc(tasks, func(t *api.Task) bool { return t.RunningAt != nil && isPresent(s, t) })
+}
+
+// awaitsFirstStart reports whether a service was started after a stop, and no task has run since.
+func awaitsFirstStart(s *api.Service, tasks []*api.Task) bool {
+	hasRunSince := func(t *api.Task) bool { return t.RunningAt != nil && t.RunningAt.Compare(s.StartedAt) >= 0 }
+	return s.StartedAt != nil && !slices.ContainsFunc(tasks, hasRunSince)
 }
 
 // wasStable reports whether any earlier version of a service has worked. s may be nil.

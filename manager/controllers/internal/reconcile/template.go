@@ -6,8 +6,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
 	"holdfast/internal/orchestration/verdict"
+	"holdfast/manager/state/store"
 )
 
 // template is what a new task is made from.
@@ -47,10 +49,20 @@ func (ts *templates) present() *template {
 
 // keepsSpec reports whether the successor of a task gets that task's earlier spec.
 func (ts *templates) keepsSpec(t *draft) bool {
-	if !t.outdated || (!ts.rollout.withholdsSpec && !ts.needsOldSpec(t)) {
+	if !t.outdated || (!ts.rollout.withholdsSpec && !ts.keepsPlaceInUpdate(t) && !ts.needsOldSpec(t)) {
 		return false
 	}
 	return ts.cluster.CanStillRun(ts.service.ID, &t.Spec, t.Endpoint.GetSpec())
+}
+
+// keepsPlaceInUpdate reports whether a task is stopped or started in the middle of an update. Its slot still waits for its turn, or a start
+// would give an untried spec to all slots at once. An update that began while no slot served has nothing to protect.
+func (ts *templates) keepsPlaceInUpdate(t *draft) bool {
+	r, s := ts.rollout, ts.service
+	if !r.active || r.rollback || r.returns || r.status.GetProgress().GetIdleSlots() == 0 {
+		return false
+	}
+	return progress.IsStopped(s) || (r.firstStarted.Before(store.Time(s.StartedAt)) && !t.hasRun())
 }
 
 // fallsBack reports whether the successor of a task gets that task's earlier spec because the present one cannot run.

@@ -53,7 +53,7 @@ func (r *Rights) needsAdmin(changes ...string) error {
 	}
 	// Only the caller knows whether its command has made other changes before: docker updates one service at a time.
 	return e.WithHint("an admin must make these changes. This certificate may change only the tags and digests of "+
-		"images and the number of replicas, restart, promote and roll back, within its scope: %s", scope.Describe(r.scope))
+		"images and the number of replicas, restart, stop, start, promote and roll back, within its scope: %s", scope.Describe(r.scope))
 }
 
 func list(items []string, separator string) string {

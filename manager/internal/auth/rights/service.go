@@ -149,6 +149,7 @@ func takeRecords(s, old, now *api.Service) {
 	s.PreviousSpecVersion, s.PreviousSpecAborted, s.Verdict = now.PreviousSpecVersion, now.PreviousSpecAborted, now.Verdict
 	s.CanaryDroppedAt, s.FailedCanary, s.Rotations = now.CanaryDroppedAt, now.FailedCanary, now.Rotations
 	s.JobStatus, s.JobRuns, s.NextRun, s.SuspendedByDeployment = now.JobStatus, now.JobRuns, now.NextRun, now.SuspendedByDeployment
+	s.StoppedAt, s.StartedAt = now.StoppedAt, now.StartedAt
 
 	// The managers roll back to the previous spec without any check, so it must be one that the service has had.
 	isPrevious := func(had *api.ServiceSpec) bool {

@@ -15,7 +15,7 @@ import (
 
 // Service returns a service with its update as Docker's clients see it. The result is s itself, or a shallow copy.
 func Service(s *api.Service) *api.Service {
-	if s.UpdateStatus == nil {
+	if s.UpdateStatus == nil && !progress.IsStopped(s) {
 		return s
 	}
 	shown := *s
@@ -25,11 +25,19 @@ func Service(s *api.Service) *api.Service {
 	}
 
 	if progress.IsBlocked(s) {
-		labels := map[string]string{kinds.FailedUpdateLabel: "true"}
-		maps.Copy(labels, shown.Spec.Annotations.Labels)
-		shown.Spec.Annotations.Labels = labels
+		addLabel(&shown.Spec, kinds.FailedUpdateLabel)
+	}
+	if progress.IsStopped(s) {
+		addLabel(&shown.Spec, kinds.StoppedLabel)
 	}
 	return &shown
+}
+
+// addLabel changes a shallow copy of a spec.
+func addLabel(spec *api.ServiceSpec, label string) {
+	labels := map[string]string{label: "true"}
+	maps.Copy(labels, spec.Annotations.Labels)
+	spec.Annotations.Labels = labels
 }
 
 // updateStatus returns the status with Swarm's message for a completed rollback. The reason for an automatic rollback follows that message.
@@ -37,7 +45,14 @@ func Service(s *api.Service) *api.Service {
 // An update that was dismissed is left out. So is that of a service without replicas, which Swarm would not have either. The docker CLI
 // would report a pause as the error of its scaling, and after a completion it would not give the containers time to stop.
 func updateStatus(s *api.Service) *api.UpdateStatus {
-	if progress.IsHidden(s) || (progress.IsStopped(s) && !progress.IsRollback(s.UpdateStatus)) {
+	// After an update, the docker CLI would wait for the tasks of a stopped service for ever.
+	isScaledToZero := s.Spec.GetReplicated() != nil && s.Spec.GetReplicated().Replicas == 0
+	if progress.IsStopped(s) && !isScaledToZero {
+		how := "docker service update --label-rm " + kinds.StoppedLabel + " " + s.Spec.Annotations.Name
+		return &api.UpdateStatus{State: api.UpdateStatus_PAUSED, StartedAt: s.StoppedAt, Message: "the service is stopped; to start it: " + how}
+	}
+
+	if progress.IsHidden(s) || (isScaledToZero && !progress.IsRollback(s.UpdateStatus)) {
 		return nil
 	}
 

@@ -65,5 +65,5 @@ func repository(image string) string {
 // isActive reports whether a service has a task, or is about to get one.
 func isActive(tx store.ReadTx, s *api.Service) bool {
 	tasks, _ := store.Tasks.FindAll(tx, store.ByServiceID(s.ID)) // the table has this index
-	return !servicespec.IsJob(&s.Spec) && (!progress.IsStopped(s) || slices.ContainsFunc(tasks, task.OnNode))
+	return !servicespec.IsJob(&s.Spec) && (!progress.WantsNoTasks(s) || slices.ContainsFunc(tasks, task.OnNode))
 }

@@ -94,6 +94,7 @@ func warnings(tx store.ReadTx) []string {
 		for text, applies := range map[string]bool{
 			"its schedule is lost":                    spec.Schedule != nil,
 			"it has not run yet, and would run now":   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
+			"it is stopped, and Docker starts it":     progress.IsStopped(s),
 			"its dependencies are lost":               len(spec.DependsOn) > 0,
 			"its slots no longer stay on their nodes": spec.Sticky,
 			"its node loss policy is lost":            spec.NodeLoss != nil,
@@ -154,8 +155,12 @@ func addHarmedServices(tx store.ReadTx, plan *holdfast.HandBackResponse) {
 		if progress.AwaitsPromotion(s.UpdateStatus) {
 			plan.HeldCanaries = append(plan.HeldCanaries, s.Spec.Annotations.Name)
 		}
+		if progress.IsStopped(s) {
+			plan.Stopped = append(plan.Stopped, s.Spec.Annotations.Name)
+		}
 	}
 	slices.Sort(plan.HeldCanaries)
+	slices.Sort(plan.Stopped)
 
 	plan.SecretVariables = secretenv.Users(services)
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/model/clusterstate"
 	"holdfast/manager/state/store"
 )
 
@@ -32,6 +34,9 @@ func unfinished(t *testing.T) *Server {
 		})))
 		keep(store.Services.Create(tx, service("paused", &api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true})))
 		keep(store.Services.Create(tx, service("failed", nil, &api.JobRun{Outcome: api.JobRun_FAILED})))
+		stopped := service("stopped", nil)
+		stopped.StoppedAt = types.TimestampNow()
+		keep(store.Services.Create(tx, stopped))
 		keep(store.Tasks.Create(tx, &api.Task{Status: api.TaskStatus{State: api.TaskState_PENDING, Message: advice, Err: advice}}))
 		keep(store.Nodes.Create(tx, &api.Node{Status: api.NodeStatus{Message: advice}}))
 		keep(store.Extensions.Create(tx, &api.Extension{Annotations: api.Annotations{Name: "lease"}}))
@@ -56,6 +61,17 @@ func TestPlanNamesWhatIsUnfinished(t *testing.T) {
 		if !slices.ContainsFunc(got, func(line string) bool { return strings.HasPrefix(line, want) }) {
 			t.Errorf("%q is missing in %q", want, got)
 		}
+	}
+}
+
+func TestStoppedServiceMustBeAccepted(t *testing.T) {
+	plan := &holdfast.HandBackResponse{}
+	addHarmedServices(unfinished(t).Store.Root(), plan)
+	if err := clusterstate.CheckAccepted(plan, []string{"canary"}); !strings.Contains(errkind.Hint(err), "--accept stopped") {
+		t.Errorf("got %v", err)
+	}
+	if err := clusterstate.CheckAccepted(plan, []string{"canary", "stopped"}); err != nil {
+		t.Error(err)
 	}
 }
 

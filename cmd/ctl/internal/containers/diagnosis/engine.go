@@ -37,6 +37,7 @@ type inspection struct {
 	}
 	Config     struct{ Healthcheck container.HealthConfig }
 	HostConfig struct{ Memory int64 }
+	Mounts     []container.MountPoint
 }
 
 // AskEngine returns what the engine knows about the memory and the health check of a task's container. notice is called with the reasons

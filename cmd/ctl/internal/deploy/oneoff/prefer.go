@@ -26,7 +26,7 @@ type preference struct {
 
 func (r *Runner) findPreference(ctx context.Context, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) preference {
 	// A stopped service loses its tasks. The history may still have them, and without it there merely is no preference.
-	if len(tasks) == 0 && progress.IsStopped(s) && s.SpecVersion.GetIndex() > 1 {
+	if len(tasks) == 0 && progress.WantsNoTasks(s) && s.SpecVersion.GetIndex() > 1 {
 		beforeStop := client.ReadAt(ctx, s.SpecVersion.Index-1)
 		tasks, _ = rollout.TasksOf(beforeStop, r.Client, holdfast.Selector{ServiceIDs: []string{s.ID}})
 	}

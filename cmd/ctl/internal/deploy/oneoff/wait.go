@@ -86,7 +86,7 @@ func lacksHold(t *api.Task) bool {
 // servesOn reports whether the service had a task on a node that was not about to stop. There is no point in waiting for that one.
 func (p *plan) servesOn(nodeID string) bool {
 	isThere := func(t *api.Task) bool { return t.NodeID == nodeID && task.Live(t) && task.Running(t) }
-	return !progress.IsStopped(p.service) && slices.ContainsFunc(p.tasks, isThere)
+	return !progress.WantsNoTasks(p.service) && slices.ContainsFunc(p.tasks, isThere)
 }
 
 // observePatiently is observe, but outlasts the restart of the only manager.

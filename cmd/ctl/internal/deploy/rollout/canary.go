@@ -17,12 +17,13 @@ func (w *waiter) isAtCanaryStage(now time.Time) (held bool, again time.Time) {
 	for _, s := range w.services {
 		switch {
 		case s.now == nil: // it was removed, and only its tasks are left
+		case progress.IsStopped(s.now):
 		case s.awaitsPromotion():
 			if s.wasStopped() && now.Sub(s.moved) < idleFactor*w.env.Timeout() { // it gets its canaries when it is started again
 				return false, again
 			}
 			held = true
-		case s.now.Spec.Schedule != nil, progress.IsStopped(s.now):
+		case s.now.Spec.Schedule != nil, progress.WantsNoTasks(s.now):
 		default:
 			if v, again := s.verdict(now, w.nodes); !v.Converged || progress.IsUnfinished(s.now.UpdateStatus) {
 				return false, again
@@ -50,7 +51,7 @@ func (w *waiter) canaryStageError() error {
 func (w *waiter) noteCanaries() {
 	var names []string
 	for _, s := range w.sorted() {
-		isAwaitedChange := s.scaling == nil && s.leaves == nil // neither a scaling nor a drain needs a promotion
+		isAwaitedChange := s.scaling == nil && s.leaves == nil && !progress.IsStopped(s.now) // the others need no promotion
 		if !s.awaitsPromotion() || !isAwaitedChange || w.env.Quiet() {
 			continue
 		}

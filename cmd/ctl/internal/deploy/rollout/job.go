@@ -14,6 +14,9 @@ func (s *service) isScheduled() bool { return s.now.Spec.Schedule != nil && !s.r
 
 // progress says how many tasks are as wanted, or when a job runs.
 func (s *service) progress(nodes map[string]*api.Node) string {
+	if progress.IsStopped(s.now) {
+		return s.stopProgress(nodes)
+	}
 	if lines := progress.Runs(s.now); s.isScheduled() && len(lines) > 0 {
 		return lines[len(lines)-1]
 	}

@@ -131,12 +131,12 @@ func (w *waiter) lackingSince(revision uint64) (ids []string) {
 	}
 
 	for id, s := range w.services {
-		if s.now == nil || s.now.Spec.Schedule != nil || progress.IsHeld(s.now.UpdateStatus) {
+		if s.now == nil || s.now.Spec.Schedule != nil || progress.IsStopped(s.now) || progress.IsHeld(s.now.UpdateStatus) {
 			continue
 		}
 
 		v, _ := verdict.Current(s.now, func() verdict.Evidence { return s.evidence(time.Now(), w.nodes) })
-		isUnconverged := !v.Converged && !progress.IsStopped(s.now)
+		isUnconverged := !v.Converged && !progress.WantsNoTasks(s.now)
 		if isUnconverged || !s.count(w.nodes).Reached() {
 			ids = append(ids, id)
 		}

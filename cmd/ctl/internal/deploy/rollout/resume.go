@@ -21,6 +21,9 @@ import (
 
 // ForLastChange adds a service whose spec an earlier command has changed.
 func (w *Wait) ForLastChange(ctx context.Context, env *command.Env, c *client.Client, s *api.Service) error {
+	if progress.IsStopped(s) {
+		return errStopped(s, "is stopped")
+	}
 	versions, err := past.ServiceVersions(ctx, c, s.ID)
 	if err != nil {
 		return err
@@ -51,7 +54,8 @@ func isScaling(before, after *api.Service) bool {
 // ForEarlierRelease is ForRelease for a release that an earlier command has deployed. With the number 0, it chooses the newest one that
 // the managers have not deployed by themselves, and waits for the services too.
 func (w *Wait) ForEarlierRelease(ctx context.Context, c *client.Client, stack string, number uint64) error {
-	all, err := command.FindAs[*api.Release](ctx, c, kinds.Release(), holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}})
+	ofStack := holdfast.Selector{Labels: map[string]string{kinds.StackLabel: stack}}
+	all, err := command.FindAs[*api.Release](ctx, c, kinds.Release(), ofStack)
 	if err != nil {
 		return err
 	}
@@ -73,9 +77,20 @@ func (w *Wait) ForEarlierRelease(ctx context.Context, c *client.Client, stack st
 		return errkind.New(errkind.NotFound, "has no release %d", number).On("stack", stack).
 			WithHint("to list its releases: ctl stack history %s", display.ShellWord(stack))
 	}
-	w.ForRelease(stack, all[i].Number, all[i].Meta.CreatedVersion.Index)
-	if number == 0 { // the user asks about the stack as it is now
-		w.knownAsOf = all[i].Meta.Version.Index
+	if number != 0 {
+		w.ForRelease(stack, number, all[i].Meta.CreatedVersion.Index)
+		return nil
 	}
+
+	// The user asks about the stack as it is now.
+	services, err := command.FindAs[*api.Service](ctx, c, kinds.Service(), ofStack)
+	if err != nil {
+		return err
+	}
+	if progress.AreAllStopped(services) {
+		return errkind.New(errkind.Invalid, "is stopped").On("stack", stack).WithHint("to start it: ctl stack start %s", display.ShellWord(stack))
+	}
+	w.ForRelease(stack, all[i].Number, all[i].Meta.CreatedVersion.Index)
+	w.knownAsOf = all[i].Meta.Version.Index
 	return nil
 }

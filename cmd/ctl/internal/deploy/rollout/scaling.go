@@ -17,6 +17,15 @@ type scaling struct {
 	kept     map[uint64]bool // the numbers of the slots from before it
 }
 
+// newScaling returns the scaling that has made the present version of a service. If that has started the service, all slots are new.
+func newScaling(s *api.Service) *scaling {
+	c := &scaling{revision: s.Meta.SpecVersion.Index, kept: map[uint64]bool{}}
+	if s.StartedAt != nil && s.StartedAt.Compare(s.Meta.SpecAt) >= 0 {
+		c.revision = 0
+	}
+	return c
+}
+
 // note reports whether the change of a task concerns a scaling. Without a scaling, every change is of concern.
 func (c *scaling) note(t *api.Task) bool {
 	if c == nil {

@@ -36,6 +36,7 @@ type service struct {
 
 	leaves      []string  // the nodes that its tasks are to leave, if that is what is waited for
 	scaling     *scaling  // if only the tasks that a scaling adds or removes are waited for
+	stops       bool      // the end of its tasks is what is waited for
 	rebalancing bool      // at some time since waiting began
 	rollingBack bool      // when waiting began
 	runs        bool      // when waiting began, a run of the job went on that somebody had asked for
@@ -53,7 +54,7 @@ func newService(id string, since uint64) *service {
 // count counts the tasks that are as wanted.
 func (s *service) count(nodes map[string]*api.Node) progress.Count {
 	count := progress.Of
-	if s.scaling != nil {
+	if s.scaling != nil && !progress.IsStopped(s.now) {
 		count = progress.OfScaling
 	}
 	c := count(s.now, slices.Collect(maps.Values(s.tasks)), nodes)
@@ -68,7 +69,7 @@ func (s *service) count(nodes map[string]*api.Node) progress.Count {
 // awaitsStop reports whether a task still runs, though its service is scaled to zero. A script may be about to copy its data.
 func (s *service) awaitsStop(t *api.Task, nodes map[string]*api.Node) bool {
 	replicated := s.now.Spec.GetReplicated()
-	return replicated != nil && replicated.Replicas == 0 && task.Up(t, nodes[t.NodeID])
+	return replicated != nil && replicated.Replicas == 0 && !progress.IsStopped(s.now) && task.Up(t, nodes[t.NodeID])
 }
 
 // judge decides whether waiting is over. Otherwise it returns when to look again, if nothing happens until then.
@@ -81,6 +82,10 @@ func (s *service) judge(now time.Time, nodes map[string]*api.Node, timeout time.
 		return now
 	}
 	switch {
+	case s.stops:
+		return s.judgeStop(now, nodes, timeout)
+	case progress.IsStopped(s.now):
+		s.end(errStopped(s.now, "was stopped before its tasks had stayed up"))
 	case s.isOverwritten() && progress.WasStable(s.now, s.asked.Meta.SpecVersion.Index):
 		s.end(nil)
 	case s.isOverwritten() && !s.wasRolledBack():
@@ -127,7 +132,7 @@ func (s *service) awaitVerdict(now time.Time, nodes map[string]*api.Node, timeou
 	v, again := s.verdict(now, nodes)
 	// A constraint alone is the way to switch a global service off.
 	hasNewWork := s.asked.GetPreviousSpec() != nil && !servicespec.SameWork(&s.asked.PreviousSpec.Task, &s.asked.Spec.Task)
-	needsNoVerdict := progress.IsStopped(s.now) || (servicespec.IsJob(&s.now.Spec) && s.count(nodes).Wanted > 0)
+	needsNoVerdict := progress.WantsNoTasks(s.now) || (servicespec.IsJob(&s.now.Spec) && s.count(nodes).Wanted > 0)
 
 	switch why := progress.Unmoved(s.sorted()); {
 	case s.rebalancing && len(why) > 0:
@@ -171,7 +176,7 @@ func (s *service) isMovedBy(changed *api.Service) bool {
 // wasStopped reports whether somebody else has scaled the service to zero before the spec that is waited for had worked.
 func (s *service) wasStopped() bool {
 	isOpen := s.now.Verdict != nil && s.now.Verdict.State != api.Verdict_STABLE
-	return s.asked != nil && !progress.IsStopped(s.asked) && progress.IsStopped(s.now) && isOpen && !s.wasRolledBack()
+	return s.asked != nil && !progress.WantsNoTasks(s.asked) && progress.WantsNoTasks(s.now) && isOpen && !s.wasRolledBack()
 }
 
 // wasRolledBack reports whether the change that is waited for was taken back. The rollback of a stack looks like any other update, except
@@ -275,7 +280,7 @@ func (s *service) lines(nodes map[string]*api.Node) (all []string) {
 		for i, t := range slot {
 			isAsWanted := progress.IsGood(s.now, t, nodes) || (task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t))
 			switch {
-			case !task.Current(t):
+			case !task.Current(t), progress.IsStopped(s.now):
 			case isAsWanted:
 				all = append(all, cmp.Or(kinds.SlotName(t, nodes[t.NodeID]), "1 task")+" is "+display.Word(t.Status.State)+".")
 			default:

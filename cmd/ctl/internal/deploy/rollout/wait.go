@@ -52,6 +52,9 @@ type Wait struct {
 	ids    []string
 	scaled []*api.Service // those of ids for which only a scaling is waited for
 	asked  []*api.Service // those of ids that got a new spec, as they were stored
+	// started are those of ids that were started in a paused update. Their tasks must run, with any spec.
+	started []string
+	stops   bool // the services are to stop
 	// madeAt has the revisions of the changes that earlier commands have made, by the ID of the service.
 	madeAt  map[string]uint64
 	stack   string
@@ -91,6 +94,10 @@ func (w *Wait) ForScaling(env *command.Env, s *api.Service) {
 	if progress.IsUnfinished(s.UpdateStatus) || hasVerdict {
 		w.scaled = append(w.scaled, s)
 	}
+	notePause(env, s)
+}
+
+func notePause(env *command.Env, s *api.Service) {
 	switch {
 	case env.Quiet():
 	case progress.AwaitsPromotion(s.UpdateStatus):
@@ -111,14 +118,16 @@ func (w *Wait) Run(env *command.Env, do command.Func) func(*cobra.Command, []str
 	var since uint64
 	run := env.RunThen(func(ctx context.Context, c *client.Client, args []string) error {
 		err := do(ctx, c, args)
+		ctx, cancel := env.RestartTimeout(ctx) // do may have waited for the user's answer
+		defer cancel()
+
+		err = cmp.Or(err, unknown(w.skipStopped(ctx, env, c)))
 		if w.detach || len(w.ids) == 0 && w.release == 0 {
 			w.forget()
 			return err
 		}
 		since = c.Revision()
 
-		ctx, cancel := env.RestartTimeout(ctx) // do may have waited for the user's answer
-		defer cancel()
 		can, failed := w.canRun(ctx, env, c)
 		if !can {
 			w.forget()
@@ -170,14 +179,26 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 	defer cancel()
 
 	waiter := newWaiter(env, w.ids, since)
+	for id, s := range waiter.services {
+		s.stops = w.stops
+		if slices.Contains(w.started, id) {
+			s.scaling = &scaling{kept: map[uint64]bool{}} // all slots count as added
+		}
+	}
 	for _, s := range w.scaled {
-		waiter.services[s.ID].scaling = &scaling{revision: s.Meta.SpecVersion.Index, kept: map[uint64]bool{}}
+		if one := waiter.services[s.ID]; one != nil { // otherwise it is stopped
+			one.scaling = newScaling(s)
+		}
 	}
 	for _, s := range w.asked {
-		waiter.services[s.ID].asked = s
+		if one := waiter.services[s.ID]; one != nil {
+			one.asked = s
+		}
 	}
 	for id, revision := range w.madeAt {
-		waiter.services[id].since, since = revision, min(since, revision)
+		if one := waiter.services[id]; one != nil {
+			one.since, since = revision, min(since, revision)
+		}
 	}
 
 	err := waiter.run(limited, c)
@@ -190,10 +211,11 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 
 // UntilRunning waits for some services in the middle of a command.
 func UntilRunning(ctx context.Context, env *command.Env, c *client.Client, ids []string) error {
-	if len(ids) == 0 {
-		return nil
+	w := &Wait{ids: slices.Clone(ids)}
+	if err := w.skipStopped(ctx, env, c); err != nil || len(w.ids) == 0 {
+		return err
 	}
-	return (&Wait{ids: ids}).awaitServices(ctx, env, c, c.Revision())
+	return w.awaitServices(ctx, env, c, c.Revision())
 }
 
 // forget makes the command not wait.

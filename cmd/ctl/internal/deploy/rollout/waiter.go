@@ -311,6 +311,10 @@ func (w *waiter) look(now time.Time) (again time.Duration, err error) {
 		if news != "" {
 			w.screen.note(news)
 		}
+		if !over {
+			err = w.awaitsStart()
+			over = err != nil
+		}
 		var next time.Time
 		if !over {
 			over, next = w.isAtCanaryStage(now)

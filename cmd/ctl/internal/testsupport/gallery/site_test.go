@@ -309,6 +309,10 @@ func (s site) mistakes() {
 
 func (s site) remove() {
 	s.begin("11-removal")
+	s.change(0, "stack stop shop", "service stop blog")
+	s.read(0, "service ls", "stack ls", "service ps blog", "service why blog")
+	s.change(0, "service update --env-add LOG=debug blog", "service start blog", "stack start shop")
+
 	s.change(0,
 		"task rm mail.1", "stack rm --yes shop", "service rm api", "secret rm api-key", "config rm api.conf", "network rm backend",
 		"volume rm --force archive", "node rm --force host10",

@@ -221,7 +221,8 @@ func (w *world) record(a *action) {
 	if a.has("promote") && a.unpromoted && !strings.Contains(a.output, " promoted") {
 		w.approved[a.before.image] = false
 	}
-	if a.code == 2 || strings.Contains(a.output, "not implemented") {
+	protectsData := a.has("--to") && strings.Contains(a.output, "--yes=other-volume")
+	if (a.code == 2 && !protectsData) || strings.Contains(a.output, "not implemented") {
 		w.fail("the command is not understood: %s", a.line)
 	}
 }

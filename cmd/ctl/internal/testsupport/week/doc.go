@@ -18,6 +18,7 @@
 //   - Neither scaling nor the automatic rollback of an update brings back an image that had been replaced in all slots.
 //   - An update whose containers crash at once does not complete, even if the managers are away. In a stack, its release fails.
 //   - After scaling to zero, a script can copy the data: ctl has waited for the containers, and docker sees nothing that ends its wait.
+//   - No container of a stopped service runs, and no schedule. A stop and a start make no version and no release, and end no other rule.
 //   - An image starts only after its migration has completed, unless the user has rolled it out by hand.
 //   - A database finds the volume and the node that it has written to last, unless the user has named a release with --to.
 //   - A run of a job is repeated or stopped only where docs/reference/orchestration.md says so.

@@ -37,6 +37,7 @@ type model struct {
 	rolledBackAt time.Time // when the operator last rolled the stack back
 	upsetAt      time.Time // when a node or the managers last went away or came back
 	mayRerun     bool      // the migration may run though it has completed with the same image
+	halted       []string  // the services that a command has stopped, and has waited for
 	silent       bool      // the schedule is suspended or removed
 	silentAt     time.Time // when that has last changed
 }
@@ -82,6 +83,9 @@ func (w *world) firstCrashLike(other *container) time.Time {
 // started notes and checks a container that has just started.
 func (w *world) started(c *container) {
 	w.containers = append(w.containers, c)
+	if slices.Contains(w.halted, c.Service) {
+		w.fail("a container of %s starts, though it is stopped", c.Service)
+	}
 	if isDatabase(c) {
 		w.checkData(c)
 	}
@@ -128,7 +132,9 @@ func (w *world) checkCanaries(image string) {
 }
 
 func (w *world) checkScheduledRun(c *container) {
-	if w.silent && time.Since(w.silentAt) > 5*time.Second {
+	// A run that began before the suspension reaches a node that was cut off only when that returns.
+	wasHeldUp := w.lostAt[c.Node].After(w.silentAt) && time.Since(w.lostAt[c.Node]) < 5*time.Second
+	if w.silent && time.Since(w.silentAt) > 5*time.Second && !wasHeldUp {
 		w.fail("the job runs, though it has no active schedule")
 	}
 	// After an outage or a suspension, the run that catches up can be close to the next one.

@@ -193,7 +193,7 @@ func secondGuards() []mutant {
 		},
 		{
 			name: "scaling to zero promotes", file: "manager/controllers/internal/reconcile/judge.go",
-			condition: `progress.IsStopped(j.service)`, value: false,
+			condition: `progress.WantsNoTasks(j.service)`, value: false,
 		},
 	}
 }

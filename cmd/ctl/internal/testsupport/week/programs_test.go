@@ -23,7 +23,10 @@ const (
 	boots      = "boot"            // it is starting for 15 seconds, and then stays up
 	falters    = "falter"          // it crashes after eight seconds, just after the monitor period
 	works      = "work"            // it completes after 20 seconds
+	sluggish   = "sluggish"        // it takes long to become healthy, and to stop
 )
+
+const sluggishBoot, sluggishStop = 90 * time.Second, 8 * time.Second
 
 func is(image, behavior string) bool { return strings.HasSuffix(image, behavior) }
 
@@ -43,6 +46,8 @@ func (w *world) behavior(c *container) simcluster.Behavior {
 		return simcluster.Behavior{IsUnhealthy: true}
 	case is(c.Image, boots):
 		return simcluster.Behavior{Boot: 15 * time.Second}
+	case is(c.Image, sluggish):
+		return simcluster.Behavior{Boot: sluggishBoot, Shutdown: sluggishStop}
 	case is(c.Image, works):
 		return simcluster.Behavior{Exit: api.TaskState_COMPLETE, Lifetime: 20 * time.Second}
 	case is(c.Image, crashLate):

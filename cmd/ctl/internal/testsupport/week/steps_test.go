@@ -89,9 +89,10 @@ func draw(seed uint64) (s setting, steps []step) {
 	s.startFirst = choose(all, false, false, true)
 	s.onePerNode = s.kind == replicated && !s.startFirst && choose(all, false, false, true)
 	s.othersAction = choose(all, "pause", "pause", "continue")
-	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale stop wait lose drain elect outage"
+	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale stop wait lose drain elect outage" +
+		" halt"
 	if s.kind == scheduled {
-		menu = "schedule schedule schedule wait wait clock clock lose elect outage"
+		menu = "schedule schedule schedule wait wait clock clock lose elect outage halt"
 	}
 	if s.hasVolume = s.kind == stack && choose(all, false, true); s.hasVolume {
 		menu += " rename rename move"
@@ -164,6 +165,8 @@ func (w *world) take(s step) {
 		}
 	case "stop":
 		w.stopAndStart(&s)
+	case "halt":
+		w.halt(&s)
 	case "rename":
 		w.rename(&s)
 	case "move":
