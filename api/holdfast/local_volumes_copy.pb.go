@@ -43,6 +43,14 @@ func (m *VolumeOperation) CopyInto(c *VolumeOperation) {
 		w := &VolumeOperation_Move{Move: v.Move}
 		w.Move = v.Move.Copy()
 		c.Operation = w
+	case *VolumeOperation_Survey:
+		w := &VolumeOperation_Survey{Survey: v.Survey}
+		w.Survey = v.Survey.Copy()
+		c.Operation = w
+	case *VolumeOperation_Prune:
+		w := &VolumeOperation_Prune{Prune: v.Prune}
+		w.Prune = v.Prune.Copy()
+		c.Operation = w
 	}
 	c.PullOptions = m.PullOptions.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
@@ -174,6 +182,7 @@ func (m *VolumeResult) CopyInto(c *VolumeResult) {
 	c.Node = m.Node.Copy()
 	c.Copied = m.Copied.Copy()
 	c.Move = m.Move.Copy()
+	c.Disk = m.Disk.Copy()
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 

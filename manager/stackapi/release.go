@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -76,6 +77,23 @@ func deployedRequest(r *api.Release) (*holdfast.DeployRequest, error) {
 	}
 	request.StagedSecrets, request.StagedConfigs = objectIDs(r.Secrets), objectIDs(r.Configs)
 	return request, nil
+}
+
+// SpecsOf returns the specs that a rollback can take from a release: those that it has deployed, and those with which it is taken back.
+func SpecsOf(r *api.Release) (specs []*api.ServiceSpec, _ error) {
+	request, err := deployedRequest(r)
+	if err != nil {
+		return nil, err
+	}
+	for i := range request.Services {
+		specs = append(specs, &request.Services[i])
+	}
+
+	if u := decodeUndo(r.Undo); u != nil {
+		specs = slices.AppendSeq(specs, maps.Values(u.changes.Before.GetServices()))
+		specs = slices.AppendSeq(specs, maps.Values(u.changes.Replaced))
+	}
+	return specs, nil
 }
 
 // objectIDs maps the names of secrets or configs in a request to the IDs of their objects.

@@ -56,6 +56,7 @@ func fileNames() []string {
 		"holdfast/api/holdfast/migration.proto",
 		"holdfast/api/holdfast/cluster.proto",
 		"holdfast/api/holdfast/containers.proto",
+		"holdfast/api/holdfast/disks.proto",
 		"holdfast/api/holdfast/entry.proto",
 		"holdfast/api/holdfast/incarnation.proto",
 		"holdfast/api/holdfast/logs.proto",

@@ -152,7 +152,7 @@ func (s *Server) checkAllowed() error {
 	case clusterstate.IsHandedBack(c):
 		return clusterstate.ErrHandedBack()
 	case c.GetSpec().DisableExec:
-		return errkind.New(errkind.NotAllowed, "exec, cp, top, stats and the commands for local volumes are turned off in this cluster").
+		return errkind.New(errkind.NotAllowed, "exec, cp, top, stats and the commands for volumes and images are turned off in this cluster").
 			WithHint("to turn them on: ctl cluster update --exec")
 	}
 	return nil

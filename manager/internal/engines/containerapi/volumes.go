@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"holdfast/api/holdfast"
 	"holdfast/internal/rpc/containers"
@@ -63,6 +64,10 @@ func describeVolumes(tx store.ReadTx, o *holdfast.VolumeOperation) []slog.Attr {
 		return on("load volume", o.GetLoad())
 	case o.GetRemove() != nil:
 		return on("remove volume", o.GetRemove())
+	case o.GetSurvey() != nil:
+		return []slog.Attr{slog.String("operation", "survey disks")}
+	case o.GetPrune() != nil:
+		return describePrune(tx, o.GetPrune())
 	case move != nil:
 		service := move.ServiceID
 		if s := store.Services.Get(tx, service); s != nil {
@@ -74,6 +79,19 @@ func describeVolumes(tx store.ReadTx, o *holdfast.VolumeOperation) []slog.Attr {
 		}
 	}
 	return []slog.Attr{slog.String("operation", "list volumes")}
+}
+
+func describePrune(tx store.ReadTx, r *holdfast.PruneImages) []slog.Attr {
+	var nodes []string
+	images := 0
+	for _, n := range r.Nodes {
+		nodes = append(nodes, nodeName(tx, n.GetNodeID()))
+		images += len(n.GetImages())
+	}
+	return []slog.Attr{
+		slog.String("operation", "prune images"), slog.String("node", strings.Join(nodes, ",")), slog.Int("images", images),
+		slog.Int64("older_than_seconds", r.Rule.OlderThan.GetSeconds()), slog.Bool("local_images", r.Rule.LocalImages),
+	}
 }
 
 // Ask makes a request without a body to an engine, and decodes the answer unless that is nil.

@@ -51,6 +51,7 @@ type engineContainer struct {
 	ID     string
 	Names  []string
 	State  string
+	SizeRw int64 // only in the answer to GET /system/df
 	Labels map[string]string
 	Mounts []struct {
 		Name string
@@ -85,7 +86,7 @@ func engineNode(tx store.ReadTx, nodeID string) (*api.Node, error) {
 	case n == nil:
 		return nil, errcode.NotFound.New().On(store.Nodes.Noun(), nodeID)
 	case !kinds.IsWorker(n):
-		return nil, errkind.New(errkind.Refused, "is a manager without an engine, so it has no volumes").
+		return nil, errkind.New(errkind.Refused, "is a manager without an engine, so it has no volumes or images").
 			On(store.Nodes.Noun(), store.Nodes.Name(n))
 	}
 	return n, nil
@@ -133,6 +134,11 @@ func (h *host) ask(ctx context.Context, method, path string, query url.Values, a
 		ctx, cancel = context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
 	}
+
+	// A request to an engine that has fallen silent would use up all its time. The relay ends with the engine's session.
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	defer context.AfterFunc(h.engine.Context(), func() { abort(context.Cause(h.engine.Context())) })()
 	return h.blame(containerapi.Ask(ctx, h.engine, method, path, query, answer))
 }
 

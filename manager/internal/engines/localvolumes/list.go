@@ -5,11 +5,9 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,10 +20,8 @@ import (
 )
 
 const (
-	// maxAsked is how many nodes a list asks at the same time.
+	// maxAsked is how many nodes an operation asks at the same time.
 	maxAsked = 16
-	// sizesTimeout is how long an engine may take to read all directories of its volumes.
-	sizesTimeout = 10 * time.Minute
 	// maxCorrected is how many records one transaction corrects, and maxListed how many volumes one response has.
 	maxCorrected = 256
 	maxListed    = 2000
@@ -41,15 +37,23 @@ func (o *operation) list(ctx context.Context, r *holdfast.ListLocalVolumes) erro
 	if err != nil {
 		return err
 	}
+
+	users := copies.NewUsers(tx)
+	return o.onEach(ctx, nodes, func(ctx context.Context, n *api.SlotHome) error {
+		return o.listNode(ctx, &listing{tx: tx, users: users, node: n})
+	})
+}
+
+// onEach begins the call, and runs a function for several nodes at the same time. An error ends the call.
+func (o *operation) onEach(ctx context.Context, nodes []*api.SlotHome, do func(context.Context, *api.SlotHome) error) error {
 	if err := o.begin(); err != nil {
 		return err
 	}
 
-	users := copies.NewUsers(tx)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxAsked)
 	for _, n := range nodes {
-		group.Go(func() error { return o.listNode(ctx, &listing{tx: tx, users: users, node: n}) })
+		group.Go(func() error { return do(ctx, n) })
 	}
 	return group.Wait()
 }
@@ -129,9 +133,9 @@ func (o *operation) askVolumes(ctx context.Context, l *listing) ([]engineVolume,
 
 	var answer struct{ Volumes []engineVolume }
 	if o.request.GetList().Sizes {
-		long, cancel := context.WithTimeout(ctx, sizesTimeout)
-		defer cancel()
-		err = h.ask(long, http.MethodGet, "/system/df", url.Values{"type": {"volume"}}, &answer)
+		var used usage
+		used, err = h.measure(ctx, "volume")
+		answer.Volumes = used.VolumeUsage.Items
 	} else {
 		err = h.ask(ctx, http.MethodGet, "/volumes", nil, &answer)
 	}

@@ -1,4 +1,5 @@
-// Package localvolumes lists, saves, loads, removes and moves the local volumes of nodes.
+// Package localvolumes lists, saves, loads, removes and moves the local volumes of nodes. It also measures their disks, and has
+// package prune remove their unused images (disks.go).
 //
 // The manager that is called carries out the whole operation. It asks the engines through their relays (host.go), and has the files packed
 // and unpacked by relays that mount the volumes (mounted.go). Those connect to this manager, so a move passes through no other, and not
@@ -98,6 +99,10 @@ func (o *operation) perform(ctx context.Context) error {
 		return errkind.Naming(o.remove(ctx, *r.GetRemove()), "volume", r.GetRemove().Name)
 	case r.GetMove() != nil:
 		return o.move(ctx, r.GetMove())
+	case r.GetSurvey() != nil:
+		return o.survey(ctx, r.GetSurvey())
+	case r.GetPrune() != nil:
+		return o.prune(ctx, r.GetPrune())
 	}
 	return errkind.Field("begin.volumes", "must select an operation")
 }
