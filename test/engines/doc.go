@@ -17,6 +17,8 @@
 //     certificate, and by killing a manager and an engine. They also check that no relay remains.
 //   - Local volumes with awkward files are saved, loaded and moved, and compared on the nodes' disks. ctl, the manager and either engine
 //     are killed at each step of a move; CI kills them during the copy.
+//   - Images are pruned on engine 20.10, and with both image stores of engine 28. Those of services, rollbacks and containers stay, and so
+//     does one that is deployed while ctl asks for confirmation.
 //   - Exec delivers all output to a reader that pauses, and the reader does not hide a crash. One-off commands get their input and a
 //     terminal. They outlast a restart of the manager without an input, and are stopped with one.
 //   - ctl and the web UI find a lack of memory and a failed health check. Chromium presses each button of the web UI.

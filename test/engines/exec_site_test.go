@@ -152,7 +152,16 @@ func (s *execSite) converse(engine int, flags ...string) *terminal {
 	return s.inTerminal(append([]string{filepath.Join(testcluster.Binaries(s.t), "ctl")}, args...)...)
 }
 
+// inTerminal starts a program that runs "/app converse" in a container, and waits until that answers.
 func (s *execSite) inTerminal(args ...string) *terminal {
+	s.t.Helper()
+	v := s.startInTerminal(args...)
+	v.shows("size 31x97")
+	v.types("ready\r", "heard ready")
+	return v
+}
+
+func (s *execSite) startInTerminal(args ...string) *terminal {
 	s.t.Helper()
 	outer, inner, err := pty.Open()
 	if err != nil {
@@ -179,8 +188,6 @@ func (s *execSite) inTerminal(args ...string) *terminal {
 			s.t.Error(err)
 		}
 	})
-	v.shows("size 31x97")
-	v.types("ready\r", "heard ready")
 	return v
 }
 

@@ -47,8 +47,8 @@ func newYear(t *testing.T) *year {
 		page, err := os.ReadFile("../../docs/operate/" + name)
 		y.check(err)
 		for _, line := range regexp.MustCompile(`(?m)^( {3})?((?:ctl|managerd)\b[^#\n]*)`).FindAllStringSubmatch(string(page), -1) {
-			// TestRunbooks in test/engines runs the numbered steps, and TestLocalVolumes loads volumes, which these workers lack.
-			needsEngines := line[1] != "" || strings.HasPrefix(line[2], "ctl volume load")
+			// TestRunbooks in test/engines runs the numbered steps, and others there need volumes and images, which these workers lack.
+			needsEngines := line[1] != "" || regexp.MustCompile(`^ctl (volume load|node df|node prune)`).MatchString(line[2])
 			// A trial restore is no part of a bad day.
 			y.used[strings.TrimSpace(line[2])] = needsEngines || strings.Contains(line[2], "--trial")
 		}

@@ -25,6 +25,8 @@ func New(env *command.Env) *cobra.Command {
 		newActivate(env),
 		newPs(env),
 		newDescribe(env),
+		newDf(env),
+		newPrune(env),
 		newRm(env),
 		newReplace(env),
 		newJoinEngine(env),

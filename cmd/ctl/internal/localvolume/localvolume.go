@@ -1,4 +1,5 @@
-// Package localvolume asks a manager to list, save, load, remove or move local volumes, and shows how that goes.
+// Package localvolume asks a manager to list, save, load, remove or move local volumes, and shows how that goes. It also makes the
+// calls that measure the disks of nodes, and prune their images.
 //
 //	calls := localvolume.Calls{Env: env, Client: c}
 //	nodes, err := calls.List(ctx, &holdfast.ListLocalVolumes{})
@@ -101,7 +102,7 @@ func (c Calls) call(
 	begin := &holdfast.ContainerBegin{Operation: &holdfast.ContainerBegin_Volumes{Volumes: o}}
 	s, err := containers.Open(ctx, c.Client.Containers(), begin, shown.note)
 	if err != nil {
-		return nil, explain(err)
+		return nil, explain(o, err)
 	}
 
 	unreadable := errors.New("could not read the archive")
@@ -123,13 +124,17 @@ func (c Calls) call(
 	if cause := context.Cause(ctx); err != nil && errors.Is(cause, unreadable) {
 		return nil, cause
 	}
-	return results, explain(err)
+	return results, explain(o, err)
 }
 
 // explain replaces the hints that are meant for commands in containers.
-func explain(err error) error {
+func explain(o *holdfast.VolumeOperation, err error) error {
+	hint := "tasks that were stopped start again by themselves, on complete data; to see where that is: ctl volume ls --local"
+	if o.GetSurvey() != nil || o.GetPrune() != nil {
+		hint = "it is safe to run the command again"
+	}
 	if e, ok := errors.AsType[*errkind.Error](err); ok && (e.Hint == containers.HintLost || e.Kind == errkind.Canceled) {
-		return e.WithHint("tasks that were stopped start again by themselves, on complete data; to see where that is: ctl volume ls --local")
+		return e.WithHint("%s", hint)
 	}
 	return err
 }

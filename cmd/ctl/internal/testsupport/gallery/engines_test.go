@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -25,9 +26,11 @@ type engines struct {
 	api.UnimplementedLogsServer
 	holdfast.UnimplementedContainersServer
 	client *client.Client
+	began  time.Time // the images came days before it
 }
 
 func (e *engines) register(server grpc.ServiceRegistrar) {
+	e.began = time.Now()
 	api.RegisterLogsServer(server, e)
 	holdfast.RegisterContainersServer(server, e)
 }
@@ -80,7 +83,7 @@ func (e *engines) Open(stream holdfast.Containers_OpenServer) error {
 	}
 
 	if o := r.Begin.GetVolumes(); o != nil {
-		return onVolumes(o, stream)
+		return e.onVolumes(o, stream)
 	}
 
 	const hostname = "4f2c1a9e7b3d\n"

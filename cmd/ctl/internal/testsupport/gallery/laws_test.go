@@ -101,7 +101,8 @@ func hasTerminalForms(r result) error {
 // fitsTerminal: no line of a table or a description is wider than the terminal. The terminal itself breaks messages, so that commands in
 // them can be copied.
 func fitsTerminal(r result) error {
-	isLaidOut := regexp.MustCompile(`\b(ls|kinds|ps|services|history|describe|why|status|runs|stats|top|home|watch)$`).MatchString(r.path)
+	isLaidOut := regexp.MustCompile(`\b(ls|kinds|ps|services|history|describe|why|status|runs|stats|top|home|watch|df|prune)$`).
+		MatchString(r.path)
 	if r.form.width == 0 || r.form.output != "" || strings.Contains(r.line, "-o ") || !isLaidOut {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // onVolumes answers an operation on local volumes, and changes nothing. The tests with real engines check what the operations do.
-func onVolumes(o *holdfast.VolumeOperation, stream holdfast.Containers_OpenServer) error {
+func (e *engines) onVolumes(o *holdfast.VolumeOperation, stream holdfast.Containers_OpenServer) error {
 	responses := []*holdfast.ContainerResponse{{Begun: &holdfast.ContainerBegun{}}}
 	report := func(r holdfast.VolumeResult) { responses = append(responses, &holdfast.ContainerResponse{Result: &r}) }
 	copied := func() {
@@ -28,6 +28,10 @@ func onVolumes(o *holdfast.VolumeOperation, stream holdfast.Containers_OpenServe
 			NodeID: "b", Node: "host3", Error: "node host3: is down",
 			Volumes: []*holdfast.ListedVolume{{Name: "shop_data", State: holdfast.ListedVolume_EARLIER, Bytes: -1}},
 		}})
+	case o.GetSurvey() != nil, o.GetPrune() != nil:
+		for _, d := range disksFor(o, e.began) {
+			report(holdfast.VolumeResult{Disk: d})
+		}
 	case o.GetSave() != nil, o.GetLoad() != nil:
 		copied()
 	case move != nil:
