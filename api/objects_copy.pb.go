@@ -84,6 +84,12 @@ func (m *Node) CopyInto(c *Node) {
 		}
 	}
 	c.ManagerEngine = m.ManagerEngine.Copy()
+	if m.Outages != nil {
+		c.Outages = make([]*Outage, len(m.Outages))
+		for i := range m.Outages {
+			c.Outages[i] = m.Outages[i].Copy()
+		}
+	}
 	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
@@ -107,6 +113,28 @@ func (m *Node) TakeSpec(from any) {
 	if o, ok := from.(*Node); ok {
 		m.Spec = o.Spec
 	}
+}
+
+// Copy returns a deep copy of m, or nil if m is nil.
+func (m *Outage) Copy() *Outage {
+	if m == nil {
+		return nil
+	}
+	c := new(Outage)
+	m.CopyInto(c)
+	return c
+}
+
+// CopyInto sets c to a deep copy of m, which must not be nil.
+func (m *Outage) CopyInto(c *Outage) {
+	*c = *m
+	if m.Since != nil {
+		c.Since = &types.Timestamp{Seconds: m.Since.Seconds, Nanos: m.Since.Nanos, XXX_unrecognized: bytes.Clone(m.Since.XXX_unrecognized)}
+	}
+	if m.Until != nil {
+		c.Until = &types.Timestamp{Seconds: m.Until.Seconds, Nanos: m.Until.Nanos, XXX_unrecognized: bytes.Clone(m.Until.XXX_unrecognized)}
+	}
+	c.XXX_unrecognized = bytes.Clone(m.XXX_unrecognized)
 }
 
 // Copy returns a deep copy of m, or nil if m is nil.

@@ -1742,7 +1742,7 @@ type NodeStatus struct {
 	State   NodeStatus_State `protobuf:"varint,1,opt,name=state,proto3,enum=docker.swarmkit.v1.NodeStatus_State" json:"state,omitempty"`
 	Message string           `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	Addr    string           `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
-	// Holdfast's own fields. Since when an engine has this state, and the heartbeat period that it was told.
+	// Holdfast's own fields. Since when the node has this state, and the heartbeat period that an engine was told.
 	Since           *types.Timestamp `protobuf:"bytes,1000,opt,name=since,proto3" json:"since,omitempty"`
 	HeartbeatPeriod *types.Duration  `protobuf:"bytes,1001,opt,name=heartbeat_period,json=heartbeatPeriod,proto3" json:"heartbeat_period,omitempty"`
 	// The engine was ready at the takeover of its swarm, and has not connected to a manager since. A firewall may

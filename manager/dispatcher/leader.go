@@ -129,10 +129,9 @@ func ready(tx *store.Tx, r *holdfast.NodeReport) error {
 
 // setState sets the state of a worker, and notes when it has changed.
 func setState(tx *store.Tx, n *api.Node, to api.NodeStatus_State, message string) {
-	if n.Status.State != to {
-		n.Status.Since = store.Timestamp(tx.Now())
-	}
+	before := n.Status
 	n.Status.State, n.Status.Message = to, message
+	rules.NoteNodeState(tx, before, n)
 }
 
 // supersedes reports whether a later status of a task replaces an earlier one. States only grow, and a task stays as it has ended.

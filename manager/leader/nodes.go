@@ -144,10 +144,12 @@ func isLeftBehind(tx *store.Tx, n *api.Node) bool {
 
 // dismiss turns the node of a manager that was removed into one that is down.
 func dismiss(tx *store.Tx, n *api.Node) error {
+	before := n.Status
 	n = n.Copy()
 	n.ManagerStatus, n.Role, n.Spec.DesiredRole = nil, api.NodeRole_WORKER, api.NodeRole_WORKER
 	n.Certificate = api.Certificate{} // blocked below
 	n.Status.State, n.Status.Message = api.NodeStatus_DOWN, kinds.Dismissed
+	rules.NoteNodeState(tx, before, n)
 	if _, err := store.Nodes.Update(tx, n); err != nil {
 		return err
 	}
@@ -157,7 +159,9 @@ func dismiss(tx *store.Tx, n *api.Node) error {
 func ensureNode(tx *store.Tx, p holdfast.Peer, st raft.Status) error {
 	old := store.Nodes.Get(tx, p.NodeID)
 	if old != nil {
-		_, err := store.Nodes.Update(tx, asMember(old, p, st))
+		n := asMember(old, p, st)
+		rules.NoteNodeState(tx, old.Status, n)
+		_, err := store.Nodes.Update(tx, n)
 		return err
 	}
 	_, err := store.Nodes.Create(tx, asMember(NewMember(p.NodeID, p.Hostname), p, st))

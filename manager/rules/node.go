@@ -98,9 +98,8 @@ func maintained(tx *store.Tx, old, n *api.Node) *api.Node {
 	if kinds.IsHeld(old) && isDrained {
 		next.Status.State, next.Status.Message = api.NodeStatus_DOWN, "has not connected since the takeover"
 	}
-	if next.Status.State != old.Status.State && n.ManagerStatus == nil {
-		next.Status.Since = store.Timestamp(tx.Now())
-	}
+	next.Outages = old.Outages
+	NoteNodeState(tx, old.Status, &next)
 	return &next
 }
 

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/model/id"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
+	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -42,8 +43,11 @@ func (m *Manager) LoseManager(hostname string) {
 		nodes, err := store.Nodes.FindAll(tx, store.ByName(hostname))
 		for _, n := range nodes {
 			if n.ManagerStatus != nil && err == nil {
+				before := n.Status
 				n = n.Copy()
 				n.Status.State, n.ManagerStatus.Reachability = api.NodeStatus_DOWN, api.RaftMemberStatus_UNREACHABLE
+				n.Status.Message = "the leader cannot reach this manager"
+				rules.NoteNodeState(tx, before, n)
 				_, err = store.Nodes.Update(tx, n)
 			}
 		}

@@ -16,6 +16,9 @@ const (
 // LocalVolumes is the format from which the cluster records the local volumes of its nodes.
 const LocalVolumes = 8
 
+// Outages is the format from which nodes record their outages.
+const Outages = 8
+
 // Settings returns the fields that only the newest format has: the stored ones, and those of requests that set them. A field stands for
 // all fields of the message in it.
 func Settings() Fields {
@@ -25,6 +28,7 @@ func Settings() Fields {
 		NewField[api.Extension]("IndexedLabels", "indexes of labels"),
 		NewField[api.Service]("StartedAt", "stopped services"),
 		NewField[api.Service]("StoppedAt", "stopped services"),
+		NewField[api.Node]("Outages", "records of outages"),
 		NewField[holdfast.Object_LocalVolume]("LocalVolume", "records of local volumes"),
 	}
 }

@@ -55,6 +55,9 @@ func NewHistory(env *command.Env, k *kinds.Kind) *cobra.Command {
 	if k.Number == holdfast.Kind_KIND_SERVICE {
 		long += "\n\n" + outcomesHelp
 	}
+	if k.Number == holdfast.Kind_KIND_NODE {
+		long += "\n\n" + outagesHelp
+	}
 	cmd := &cobra.Command{
 		Use:     "history " + use,
 		Short:   "Show the history of " + usage.SubjectOf(k),
@@ -91,7 +94,10 @@ func runHistory(
 	if showsTaskStates(env, k) && !o.status {
 		return printTaskStates(ctx, env, c, found)
 	}
-	return printHistory(env, k, found)
+	if err := printHistory(env, k, found); err != nil {
+		return err
+	}
+	return printOutages(ctx, env, c, found, o.newest)
 }
 
 // PrintLastChanges prints the end of an object's history, for a description of that object.
@@ -102,7 +108,10 @@ func PrintLastChanges(ctx context.Context, env *command.Env, c *client.Client, k
 	if err != nil {
 		return err
 	}
-	return printHistory(env, k, found)
+	if err := printHistory(env, k, found); err != nil {
+		return err
+	}
+	return printOutages(ctx, env, c, found, newest)
 }
 
 // historyOf returns the request for the history of an object, by its ID or by what the user has given as its name.
