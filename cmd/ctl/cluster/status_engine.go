@@ -17,7 +17,8 @@ import (
 
 // unfedWarnings names the manager engines that do not receive the leader's feed. The managers do not know whether such an engine has left
 // or is stopped, so ctl asks the engine of this machine.
-func unfedWarnings(ctx context.Context, env *command.Env, c *client.Client, names []string) (all []string) {
+func unfedWarnings(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.StatusResponse) (all []string) {
+	names := r.UnfedEngines
 	if own, ok := askOwnEngine(ctx, env, names); ok {
 		if problem := departureOf(ctx, c, own.Swarm); problem != "" {
 			all = append(all, fmt.Sprintf("the manager engine of this machine, %s, %s", own.Name, problem))
@@ -25,7 +26,7 @@ func unfedWarnings(ctx context.Context, env *command.Env, c *client.Client, name
 		}
 	}
 	if len(names) > 0 {
-		all = append(all, clusterstate.Unfed(names))
+		all = append(all, clusterstate.Unfed(names, r.Members))
 	}
 	return all
 }

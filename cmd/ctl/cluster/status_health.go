@@ -179,6 +179,8 @@ func describeEngines(nodes map[string]*api.Node) (text string, down []string) {
 		switch {
 		case !kinds.IsWorker(n):
 			continue
+		case n.Spec.Availability == api.NodeSpec_DRAIN && n.Status.State == api.NodeStatus_DOWN: // as planned, so it needs no advice
+			state = "drained and down"
 		case n.Spec.Availability == api.NodeSpec_DRAIN:
 			state = "drained"
 		case n.Spec.Availability == api.NodeSpec_PAUSE && n.Status.State == api.NodeStatus_READY:

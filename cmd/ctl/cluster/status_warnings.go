@@ -18,7 +18,7 @@ const nearlyFull = 80
 
 // warningsOf returns what an operator should know about a cluster, besides its quorum.
 func warningsOf(ctx context.Context, env *command.Env, c *client.Client, r *holdfast.StatusResponse) []string {
-	all := slices.Concat(upgradeWarnings(r), swarmWarnings(r), unfedWarnings(ctx, env, c, r.UnfedEngines))
+	all := slices.Concat(upgradeWarnings(r), swarmWarnings(r), unfedWarnings(ctx, env, c, r))
 	if problem := clusterstate.PendingKey(r.UnlockKeyPending).Problem(); problem != "" {
 		all = append(all, problem)
 	}

@@ -33,9 +33,22 @@ func HandBackState(state string) string {
 }
 
 // Unfed describes the manager engines that take no feed.
-func Unfed(names []string) string {
-	return "these manager engines are not receiving the leader's feed, so swarm commands do not work at their sockets: " +
-		strings.Join(names, ", ") + ". If one has left the cluster, run this on its machine: ctl node join-engine --manager"
+//
+// To the managers, an engine that has left the cluster looks like one whose machine is off. So only an engine whose machine has a reachable
+// manager gets the advice to join again.
+func Unfed(names []string, members []*holdfast.Member) string {
+	text := "these manager engines are not receiving the leader's feed, so swarm commands do not work at their sockets: " +
+		strings.Join(names, ", ")
+
+	mayBeOff := func(name string) bool {
+		return !slices.ContainsFunc(members, func(m *holdfast.Member) bool { return m.Reachable && m.Hostname == name })
+	}
+	on := slices.DeleteFunc(slices.Clone(names), mayBeOff)
+	if len(on) == 0 {
+		return text
+	}
+	return fmt.Sprintf("%s. If the engine of %s has left the cluster, run this on its machine: ctl node join-engine --manager",
+		text, strings.Join(on, " or "))
 }
 
 // Awaited describes the nodes that have not reached the managers, which are at addrs, since the takeover.

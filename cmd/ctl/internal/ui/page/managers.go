@@ -92,7 +92,7 @@ func migration(status *holdfast.StatusResponse) (all []problem) {
 		all = append(all, problem{state{warn, status.HandBack}, link{Text: "Hand-back"}, []string{clusterstate.HandBackState(status.HandBack)}})
 	}
 	if names := status.UnfedEngines; len(names) > 0 {
-		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{clusterstate.Unfed(names)}})
+		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{clusterstate.Unfed(names, status.Members)}})
 	}
 	if len(status.AwaitedNodes) > 0 {
 		all = append(all, problem{state{bad, "not connected"}, link{Text: "Takeover"}, []string{clusterstate.AwaitedIn(status)}})
