@@ -169,7 +169,7 @@ func (l *lifecycle) listStacks() []string { return []string{"stack", "ls"} }
 func (l *lifecycle) checkStackList(d stepResult) {
 	l.wantNoChange(d)
 	mine := inStack(appStack, d.after)
-	row := fmt.Sprintf(`(?m)^%s +%d +pending +%d +%d +%d +%d +\d+[smh]$`, appStack, l.last().Number,
+	row := fmt.Sprintf(`(?m)^%s +%d +pending +%d +%d +%d +%d +\d+[smh] +down$`, appStack, l.last().Number,
 		len(ofKind("service", mine)), len(ofKind("network", mine)), len(ofKind("secret", mine)), len(ofKind("config", mine)))
 	if strings.Count(d.out, "\n") != 2 || !regexp.MustCompile(row).MatchString(d.out) {
 		l.t.Errorf("no row for the stack matches %s in\n%s", row, d.out)

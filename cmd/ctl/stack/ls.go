@@ -22,9 +22,13 @@ func newLs(env *command.Env) *cobra.Command {
 		Use: "ls [flags]", Short: "List stacks", List: runLs,
 		Kinds: []holdfast.Kind{
 			holdfast.Kind_KIND_RELEASE, holdfast.Kind_KIND_SERVICE, holdfast.Kind_KIND_NETWORK, holdfast.Kind_KIND_SECRET, holdfast.Kind_KIND_CONFIG,
+			holdfast.Kind_KIND_TASK, holdfast.Kind_KIND_NODE, // for the column STATE
 		},
 	}.New(env)
 	cmd.Long = `List stacks.
+
+STATUS is the outcome of the newest release. STATE is the present state of the service that needs the most attention,
+as in "ctl service ls". It is not shown in JSON.
 
 If any stack has drifted from its release, the column DRIFT names the changed objects. The column is not shown to
 read-only users, in JSON, or with --local.`
@@ -44,6 +48,9 @@ func runLs(ctx context.Context, env *command.Env, c *client.Client) error {
 	if env.HumanOutput() && !env.Local() { // only the leader can compare
 		v.Columns = append(v.Columns, driftColumns(ctx, env, c, r.Stacks)...)
 	}
+	if env.HumanOutput() {
+		v.Columns = withStates(ctx, env, c, v.Columns)
+	}
 	return cli.PrintList(env.Printer(), v, r.Stacks)
 }
 
@@ -53,6 +60,10 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 		return cli.Column[*holdfast.Stack]{Title: title, Value: func(s *holdfast.Stack) string {
 			return strconv.FormatUint(of(s), 10)
 		}}
+	}
+	optional := func(c cli.Column[*holdfast.Stack]) cli.Column[*holdfast.Stack] {
+		c.Optional = true
+		return c
 	}
 	// Stacks that were deployed with other tools have no release.
 	release := func(title string, of func(*holdfast.Release) string) cli.Column[*holdfast.Stack] {
@@ -71,9 +82,9 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 			release("RELEASE", releaseNumber),
 			release("STATUS", (*holdfast.Release).GetStatus),
 			number("SERVICES", (*holdfast.Stack).GetServices),
-			number("NETWORKS", (*holdfast.Stack).GetNetworks),
-			number("SECRETS", (*holdfast.Stack).GetSecrets),
-			number("CONFIGS", (*holdfast.Stack).GetConfigs),
+			optional(number("NETWORKS", (*holdfast.Stack).GetNetworks)),
+			optional(number("SECRETS", (*holdfast.Stack).GetSecrets)),
+			optional(number("CONFIGS", (*holdfast.Stack).GetConfigs)),
 			release("AGE", func(r *holdfast.Release) string { return display.Age(r.GetAt(), now) }),
 		},
 	}
