@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
@@ -85,7 +86,7 @@ func askEngine(ctx context.Context, env *command.Env, c *client.Client, t *api.T
 	}
 
 	heading := fmt.Sprintf("task %s on node %s (%s, %s ago):",
-		cmp.Or(kinds.SlotName(t, n), kinds.TaskName(t)), node, display.Word(t.Status.State), display.Age(kinds.InStateSince(t), env.Clock()))
+		cmp.Or(kinds.SlotName(t, n), kinds.TaskName(t)), node, task.StateWord(t), display.Age(kinds.InStateSince(t), env.Clock()))
 	if err := env.Printf("\n%s", cli.Clean(heading)); err != nil {
 		return err
 	}

@@ -153,7 +153,7 @@ func (n *narrator) arrival(ev client.Event, k *kinds.Kind, o kinds.Object) strin
 		return news + by(ev) + ": " + cli.Cut(command.ValueText(r.Payload), maxChangedWidth)
 	}
 	if k.State != nil && ev.Type == client.Present {
-		return news + ", " + k.State(o)
+		return news + ", " + command.StateOf(k, o)
 	}
 	return news + by(ev)
 }

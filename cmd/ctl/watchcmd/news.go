@@ -44,15 +44,15 @@ func taskNews(ev client.Event, t *api.Task, node *api.Node) string {
 		place = " on " + kinds.Node().Name(node) + place
 	}
 
-	switch state := display.Word(t.Status.State); {
+	switch state := task.StateWord(t); {
 	case t.Status.State == api.TaskState_SHUTDOWN && ev.Type != client.Present && before.State < api.TaskState_STARTING:
 		return "" // it has never run
 	case t.Status.State == api.TaskState_SHUTDOWN:
 		return "stopped" + place
-	case task.NeverHealthy(t):
+	case state == task.WordUnhealthy:
 		return "stopped as unhealthy" + place
-	case t.Status.Err != "":
-		return state + place + ": " + display.PlainExits(t.Status.Err)
+	case task.Problem(t) != "":
+		return state + place + ": " + display.PlainExits(task.Problem(t))
 	case t.Status.State >= api.TaskState_RUNNING, ev.Type == client.Present:
 		return state + place
 	}

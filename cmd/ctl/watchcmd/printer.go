@@ -137,7 +137,7 @@ func changedValue(differ *past.Differ, now, before *api.Resource) (string, error
 func changed(k *kinds.Kind, o kinds.Object, ev client.Event) string {
 	state := ""
 	if o != nil && k.State != nil {
-		state = k.State(o)
+		state = command.StateOf(k, o)
 	}
 	switch {
 	case ev.Left:

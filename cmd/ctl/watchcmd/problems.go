@@ -46,13 +46,13 @@ func problemOf(o *holdfast.Object) string {
 
 func problemOfTask(t *api.Task) string {
 	hasEndedBadly := task.Failed(t) || task.NeverHealthy(t) || task.StoppedServing(t) || t.Status.State == api.TaskState_ORPHANED
-	isRestarted := t.Spec.Restart == nil || t.Spec.Restart.Condition == api.RestartPolicy_ANY
-	shouldKeepRunning := t.JobIteration == nil && isRestarted && !task.HasLongRestartDelay(t)
 	switch {
 	case hasEndedBadly, task.Unplaced(t):
-		return display.PlainExits(cmp.Or(t.Status.Err, t.Status.Message, display.Word(t.Status.State)))
-	case task.Complete(t) && shouldKeepRunning:
+		return display.PlainExits(cmp.Or(task.Problem(t), t.Status.Message, task.StateWord(t)))
+	case task.Complete(t) && task.ShouldKeepRunning(t):
 		return "it has exited with code 0, although it should keep running"
+	case task.MayHaveFailedCheck(t):
+		return task.Problem(t)
 	}
 	return ""
 }

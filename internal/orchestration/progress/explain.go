@@ -41,6 +41,13 @@ func Explain(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) []st
 		lines = append(lines, "the tasks are being rebalanced across the nodes")
 	}
 	lines = append(lines, Reasons(s, tasks, nodes)...)
+
+	// Such a task counts as done, so it is no obstacle. But its health check may have stopped it.
+	isInDoubt := func(t *api.Task) bool { return task.Current(t) && task.MayHaveFailedCheck(t) && IsGood(s, t, nodes) }
+	if i := slices.IndexFunc(tasks, isInDoubt); i >= 0 {
+		lines = append(lines, Reason(s, tasks[i], nil, nodes))
+	}
+
 	stops := func(t *api.Task) bool { return !task.Wanted(t) && task.Up(t, nodes[t.NodeID]) && !ofEarlierRun(s, t) }
 	if n := count(tasks, stops); n > 0 {
 		lines = append(lines, subject(n, "is", "are")+" stopping")
@@ -58,8 +65,10 @@ func summary(s *api.Service, tasks []*api.Task, r Replicas) string {
 		return fmt.Sprintf("%d of %d tasks are complete, %d running", r.Completed, total, r.Running)
 	}
 	line := fmt.Sprintf("%d of %d tasks are running", r.Running, r.Desired)
-	if n := count(tasks, func(t *api.Task) bool { return task.Current(t) && task.Complete(t) }); n > 0 {
-		line += fmt.Sprintf(", %d complete", n)
+	for _, word := range []string{display.Word(api.TaskState_COMPLETE), task.WordExited, task.WordUnhealthy} {
+		if n := count(tasks, func(t *api.Task) bool { return task.Current(t) && task.StateWord(t) == word }); n > 0 {
+			line += fmt.Sprintf(", %d %s", n, word)
+		}
 	}
 	return line
 }

@@ -123,6 +123,8 @@ func ending(t *api.Task) cause {
 		return cause{one: "failed its health check and was stopped", several: "failed their health checks and were stopped"}
 	case task.StoppedServing(t):
 		return did(EarlyExit(t))
+	case task.MayHaveFailedCheck(t):
+		return did("exited with code 0, by itself or because a health check failed")
 	case task.Complete(t) && t.Status.Err == "":
 		return did("exited with code 0")
 	case task.Failed(t) && hasCode:

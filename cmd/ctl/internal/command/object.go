@@ -6,10 +6,12 @@ import (
 	"iter"
 	"strings"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/orchestration/task"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
@@ -54,6 +56,10 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 			column.Brief = func(o kinds.Object) string { return display.ShortImage(c.Value(o)) }
 		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
 			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
+		case c.Title == "CURRENT STATE":
+			column.Value = func(o kinds.Object) string { return StateOf(k, o) }
+		case c.Title == "ERROR" && k.Number == holdfast.Kind_KIND_TASK:
+			column.Value = func(o kinds.Object) string { return task.Problem(o.(*api.Task)) } //nolint:errcheck // it is a list of tasks
 		case c.Title == "ACTOR":
 			column.TerminalTitle = "WHO" // as in histories
 		case c.Title == "ID":
@@ -65,6 +71,14 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 		v.Columns = append(v.Columns, resourceColumns()...)
 	}
 	return v
+}
+
+// StateOf returns the state of an object whose kind has states.
+func StateOf(k *kinds.Kind, o kinds.Object) string {
+	if t, ok := o.(*api.Task); ok {
+		return task.StateWord(t)
+	}
+	return k.State(o)
 }
 
 // Unwrap returns the object that a manager sent, or an error if it is not of the kind. It removes secret data, even

@@ -101,7 +101,7 @@ func PrintTasks(env *command.Env, tasks []*api.Task, nodes map[string]*api.Node,
 
 	var rows [][]string
 	for _, t := range tasks[:min(len(tasks), describedTasks)] {
-		node, state := "", display.Word(t.Status.State)
+		node, state := "", task.StateWord(t)
 		if n := nodes[t.NodeID]; n != nil {
 			node = kinds.Node().Name(n)
 		}

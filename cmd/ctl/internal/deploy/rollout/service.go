@@ -281,7 +281,7 @@ func (s *service) lines(nodes map[string]*api.Node) (all []string) {
 			isAsWanted := progress.IsGood(s.now, t, nodes) || (task.Up(t, nodes[t.NodeID]) && task.UpToDate(s.now, t))
 			switch {
 			case !task.Current(t), progress.IsStopped(s.now):
-			case isAsWanted:
+			case isAsWanted && task.StateWord(t) != task.WordExited:
 				all = append(all, cmp.Or(kinds.SlotName(t, nodes[t.NodeID]), "1 task")+" is "+display.Word(t.Status.State)+".")
 			default:
 				all = append(all, progress.Reason(s.now, t, slot[i+1:], nodes))

@@ -46,7 +46,7 @@ func printTaskStates(ctx context.Context, env *command.Env, c *client.Client, fo
 
 		state, message := "removed", ""
 		if v.Action != holdfast.Action_ACTION_REMOVE && t != nil {
-			state, message = display.Word(t.Status.State), taskMessage(t)
+			state, message = task.StateWord(t), taskMessage(t)
 		}
 		rows = append(rows, []string{strconv.FormatUint(v.Revision, 10), display.Time(v.At), state, node, message})
 	}
@@ -57,8 +57,8 @@ func printTaskStates(ctx context.Context, env *command.Env, c *client.Client, fo
 // taskMessage returns what there is to say about a task besides its state.
 func taskMessage(t *api.Task) string {
 	switch {
-	case t.Status.Err != "":
-		return t.Status.Err
+	case task.Problem(t) != "":
+		return task.Problem(t)
 	case task.Ended(t):
 		return ""
 	case !task.Wanted(t):

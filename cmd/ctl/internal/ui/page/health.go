@@ -18,7 +18,7 @@ func stateOf(v servicestate.State) state {
 
 // taskState sums a task up. One that no longer stands for its slot is history, whatever became of it.
 func taskState(t *api.Task, node *api.Node) state {
-	word := display.Word(t.Status.State)
+	word := task.StateWord(t)
 	switch {
 	case task.Lost(t, node) && task.Current(t):
 		return state{bad, "unknown"}
@@ -28,6 +28,10 @@ func taskState(t *api.Task, node *api.Node) state {
 		return state{busy, "stopping"}
 	case !task.Current(t):
 		return state{idle, word}
+	case word == task.WordUnhealthy:
+		return state{bad, word}
+	case word == task.WordExited:
+		return state{warn, word}
 	case task.Running(t), task.Complete(t):
 		return state{good, word}
 	case task.Ended(t):
@@ -48,7 +52,7 @@ func taskStates(s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) f
 	}
 	return func(t *api.Task) state {
 		if justFailed[t] {
-			return state{bad, display.Word(t.Status.State)}
+			return state{bad, task.StateWord(t)}
 		}
 		return taskState(t, nodes[t.NodeID])
 	}

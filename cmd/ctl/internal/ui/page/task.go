@@ -16,7 +16,6 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
 )
 
 type taskView struct {
@@ -99,7 +98,7 @@ func fateOf(t *api.Task, n *api.Node) string {
 	case task.Running(t):
 		return "its container is running"
 	}
-	return cmp.Or(t.Status.Message, display.Word(t.Status.State))
+	return cmp.Or(t.Status.Message, task.StateWord(t))
 }
 
 // stepsOf returns the states whose times a task stores, in their order.
@@ -107,7 +106,7 @@ func stepsOf(t *api.Task) []step {
 	steps := []step{{"created", t.Meta.CreatedAt}, {"assigned", t.AssignedAt}, {"running", t.RunningAt}}
 	steps = slices.DeleteFunc(steps, func(s step) bool { return s.At == nil })
 
-	present := step{display.Word(t.Status.State), kinds.InStateSince(t)}
+	present := step{task.StateWord(t), kinds.InStateSince(t)}
 	if !slices.ContainsFunc(steps, func(s step) bool { return s.Name == present.Name }) {
 		steps = append(steps, present)
 	}

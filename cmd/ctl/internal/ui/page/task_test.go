@@ -14,7 +14,7 @@ func TestStepsAndFate(t *testing.T) {
 	for state, want := range map[api.TaskState]string{
 		api.TaskState_RUNNING:  "assigned, running, told to stop, its container is running",
 		api.TaskState_SHUTDOWN: "assigned, running, told to stop, shutdown, the managers have stopped it",
-		api.TaskState_COMPLETE: "assigned, running, complete, it exited with code 0",
+		api.TaskState_COMPLETE: "assigned, running, exited, it exited with code 0",
 	} {
 		one := &api.Task{AssignedAt: at, RunningAt: at, SlotState: &api.SlotState{StopRequestedAt: at}, Status: api.TaskStatus{State: state}}
 

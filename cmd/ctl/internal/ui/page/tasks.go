@@ -48,7 +48,7 @@ func tableOf(
 		table := some[taskRow]{All: shown.All, More: shown.More}
 		for _, t := range shown.First {
 			row := taskRow{
-				ID: t.ID, Task: taskLink(t), Version: version(t), Error: display.PlainExits(t.Status.Err),
+				ID: t.ID, Task: taskLink(t), Version: version(t), Error: display.PlainExits(task.Problem(t)),
 				State: states(t), Since: kinds.InStateSince(t), Node: nodeLink(t, nodes[t.NodeID]),
 			}
 			if q.mayReadLogs() && mayHaveLogs(t) {
