@@ -167,7 +167,15 @@ func (w *Wait) awaitRelease(ctx context.Context, env *command.Env, c *client.Cli
 	waiter.noteRollbacks(ctx, c, w.releaseAsOf)
 
 	if lacking := waiter.lackingSince(w.knownAsOf); err == nil && ctx.Err() == nil && len(lacking) > 0 {
-		return newWaiter(env, lacking, since).run(limited, c)
+		services := newWaiter(env, lacking, since)
+		err = services.run(limited, c)
+		if err == nil && ctx.Err() == nil {
+			services.noteServices()
+		}
+		return err
+	}
+	if err == nil && ctx.Err() == nil {
+		waiter.noteRelease()
 	}
 	waiter.warnOfCrashingServices()
 	return err
@@ -205,6 +213,9 @@ func (w *Wait) awaitServices(ctx context.Context, env *command.Env, c *client.Cl
 	waiter.noteRollbacks(ctx, c, since)
 	if err != nil && !env.Quiet() {
 		waiter.addLogs(ctx, c, w.canAsk)
+	}
+	if err == nil && ctx.Err() == nil {
+		waiter.noteServices()
 	}
 	return err
 }

@@ -45,10 +45,11 @@ func TestWait(t *testing.T) {
 		took time.Duration // rounded to seconds
 		err  string
 		says string
+		ends string // the sentence about its success
 	}{
 		"nothing to do": {
 			play: func(c *cluster) { c.has(web(1), newTask("a", 1, running)) },
-			took: 5 * time.Second, says: "web: 1 out of 1 tasks\n",
+			took: 5 * time.Second, says: "web: 1 out of 1 tasks\n", ends: "Service web is stable: 1 of 1 tasks are running.",
 		},
 		"new tasks": {
 			play: func(c *cluster) {
@@ -60,7 +61,7 @@ func TestWait(t *testing.T) {
 			},
 			took: 55 * time.Second, says: "web: 1 task is preparing.\nweb: 1 out of 2 tasks\nweb: 2 out of 2 tasks\n",
 		},
-		"no tasks": {play: func(c *cluster) { c.has(web(0)) }, says: "web: 0 out of 0 tasks\n"},
+		"no tasks": {play: func(c *cluster) { c.has(web(0)) }, says: "web: 0 out of 0 tasks\n", ends: "Service web has no tasks to run."},
 		"scaled down": {
 			play: func(c *cluster) {
 				c.has(web(1), newTask("a", 1, running), newTask("b", 2, running))
@@ -245,6 +246,9 @@ func TestWait(t *testing.T) {
 				}
 				if c.says != "" && out.String() != c.says {
 					t.Errorf("it said %q, want %q", out, c.says)
+				}
+				if got := w.services["s"].success(w.nodes); got != c.ends && (c.ends != "" || err != nil) {
+					t.Errorf("it ended with %q, want %q", got, c.ends)
 				}
 			})
 		})
