@@ -45,6 +45,8 @@ func behave(c *simcluster.Container) simcluster.Behavior {
 		b.Exit, b.Lifetime = api.TaskState_FAILED, time.Second
 	case strings.HasSuffix(c.Image, ":unhealthy"):
 		b.IsUnhealthy, b.Error = true, "task: non-zero exit (137): dockerexec: unhealthy container"
+	case strings.HasSuffix(c.Image, ":late"): // it exits with 0 when its health check stops it
+		b.Exit, b.Lifetime = api.TaskState_COMPLETE, 5*time.Minute
 	case strings.HasSuffix(c.Image, ":typo"):
 		b.IsRejected = true
 	case strings.HasPrefix(c.Service, "report"):
@@ -234,6 +236,19 @@ func (s site) maintain() {
 	interrupt()
 	s.read(0, "cluster status", "node describe host4")
 	s.change(0, "node replace host4 host2")
+
+	s.change(0, "service create --name queue --constraint node.hostname==host1 --health-cmd check --restart-condition on-failure queue:late")
+	s.say("The engine on host2 is cut off for ten minutes, and then the drained one on host10.")
+	s.cluster.Locked(func() { s.cluster.Engine("host2").CutOff = true })
+	time.Sleep(10 * time.Minute)
+	s.read(0, "node history host2")
+	s.cluster.Locked(func() { s.cluster.Engine("host2").CutOff = false })
+	time.Sleep(time.Minute)
+	s.change(0, "node update --availability drain host10")
+	s.cluster.Locked(func() { s.cluster.Engine("host10").CutOff = true })
+	time.Sleep(time.Minute)
+	s.read(0, "node history host2", "cluster status", "stack ls", "service ps queue", "service why queue")
+	s.change(0, "service rm queue")
 }
 
 func (s site) store() {
