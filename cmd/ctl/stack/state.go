@@ -22,6 +22,8 @@ import (
 // namedServices is how many services in the same state a row names.
 const namedServices = 3
 
+const partlyStopped servicestate.State = "partly stopped"
+
 type stackColumn = cli.Column[*holdfast.Stack]
 
 // withStates adds the present states of the stacks to their columns. The list is of use even if the services cannot be read.
@@ -73,6 +75,11 @@ func servicesByStack(ctx context.Context, c *client.Client) (map[string][]*glanc
 func stateOf(services []*glance.Service) servicestate.State {
 	if urgent := glance.MostUrgentFirst(services); len(urgent) > 0 {
 		return urgent[0].State
+	}
+
+	isStopped := func(s *glance.Service) bool { return s.State == servicestate.Stopped }
+	if others := slices.DeleteFunc(slices.Clone(services), isStopped); len(others) > 0 && len(others) < len(services) {
+		return partlyStopped
 	}
 
 	// A stack that serves is running, whatever its jobs do.

@@ -20,6 +20,8 @@ func TestStateOfAStack(t *testing.T) {
 		"no services":        {},
 		"a job and a server": {states: states{servicestate.Complete, running}, want: running},
 		"scaled to zero":     {states: states{servicestate.NoTasks}, want: servicestate.NoTasks},
+		"stopped":            {states: states{servicestate.Stopped, servicestate.Stopped}, want: servicestate.Stopped},
+		"one is stopped":     {states: states{servicestate.Stopped, running}, want: partlyStopped},
 		"an update":          {states: states{running, servicestate.Updating}, want: servicestate.Updating},
 		"several problems": {
 			states: states{servicestate.Degraded, down, running, down}, want: down, note: "s1 and s3: down; s0: degraded. See: ctl stack why shop",

@@ -13,7 +13,7 @@ import (
 // scaling is a change of the number of replicas. It answers only for the slots that it adds or removes. The others may belong to an
 // update, or may keep failing.
 type scaling struct {
-	revision uint64
+	revision uint64          // 0 for the start of a stopped service
 	kept     map[uint64]bool // the numbers of the slots from before it
 }
 

@@ -31,6 +31,9 @@ func (w *waiter) noteServices() {
 // success returns the sentence for a service whose wait has ended well. It returns "" if something is still to happen, because the
 // progress then ends with the next step or the next run.
 func (s *service) success(nodes map[string]*api.Node) string {
+	if s.over && s.err == nil && s.stops {
+		return fmt.Sprintf("Service %s has stopped.", s.name)
+	}
 	if !s.over || s.err != nil || s.now == nil || s.isScheduled() || (s.awaitsPromotion() && s.scaling == nil) {
 		return ""
 	}
@@ -52,6 +55,8 @@ func (s *service) success(nodes map[string]*api.Node) string {
 		return ""
 	case r.Desired == 0:
 		return fmt.Sprintf("Service %s has no tasks to run.", s.name)
+	case s.scaling != nil && s.scaling.revision == 0:
+		return fmt.Sprintf("Service %s has started: %d of %d tasks are running.", s.name, r.Running, r.Desired)
 	case s.scaling != nil: // the tasks that were there before may be failing
 		return fmt.Sprintf("Service %s is scaled: %d of %d tasks are running.", s.name, r.Running, r.Desired)
 	case r.Running == 0:

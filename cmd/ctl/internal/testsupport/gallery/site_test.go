@@ -130,6 +130,10 @@ func (s site) update() {
 	s.write("site.conf", "listen 80;\nworkers 8;\n")
 	s.write("other", "not shown either\n")
 	s.change(0, "config rotate api.conf $DIR/site.conf", "secret rotate api-key $DIR/other", "secret rotate api-key $DIR/other")
+
+	s.change(0, "stack stop shop", "service stop api")
+	s.read(0, "service ls", "stack ls", "service why api")
+	s.change(0, "service update --label-add tier=back api", "service start api", "stack start shop")
 }
 
 func (s site) fail() {
@@ -327,10 +331,6 @@ func (s site) mistakes() {
 
 func (s site) remove() {
 	s.begin("11-removal")
-	s.change(0, "stack stop shop", "service stop blog")
-	s.read(0, "service ls", "stack ls", "service ps blog", "service why blog")
-	s.change(0, "service update --env-add LOG=debug blog", "service start blog", "stack start shop")
-
 	s.change(0,
 		"task rm mail.1", "stack rm --yes shop", "service rm api", "secret rm api-key", "config rm api.conf", "network rm backend",
 		"volume rm --force archive", "node rm --force host10",
