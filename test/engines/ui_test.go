@@ -104,6 +104,7 @@ func TestPageThroughFailures(t *testing.T) {
 	s.until(`!document.querySelector("main button, main .button")`)
 	kill(s.processes[2])
 	s.sees("#lost", "Not live")
+	s.until(`!stale.checkVisibility()`)
 	s.sees("#slots", "v4 3 running")
 	for i := range 2 {
 		s.processes[i] = s.machines[i].Start(s.flags[i]...)

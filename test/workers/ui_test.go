@@ -187,6 +187,9 @@ func TestPageRights(t *testing.T) {
 		if viewer {
 			says(t, p.Get("stack?name=shop"), http.StatusOK, "not known whether the stack still matches release 2", "Release 2 deployed")
 			says(t, p.Get("compose?name=shop"), http.StatusForbidden, "only with an admin's certificate")
+			if v := p.Get("logs?service=shop_api"); v.Status != http.StatusForbidden || strings.Contains(v.Text(), "empty") {
+				t.Errorf("a reader without the right to logs is told: %s", v.Text())
+			}
 			says(t, p.Post("do?action=scale&id=shop_api&replicas=0", url.Values{}), http.StatusForbidden, "only allows reading")
 		}
 	}

@@ -24,7 +24,8 @@ const limitsHelp = `Views refresh after each change, at most twice a second, and
     name, group:NAME for volumes, or KIND/ for resources.
   - Each refresh checks at most 20 stacks for drift. An unchanged stack is checked again after a minute.
   - Logs cover the ten newest tasks of a service, or 50 of a stack, with up to 5,000 lines each. The view shows the last
-    2,000 matching lines, and a download has all of them. Lines are cut off after 4 KiB.
+    2,000 matching lines, and a download has all of them. The view shows 4,000 characters of a longer line.
+    With more than 200 lines of each task, it refreshes every ten seconds.
   - Usage covers up to 100 tasks at a time. Measuring ends 15 seconds after the view is closed or hidden.
   - The age of backups covers only those that managers make with --backup-dir.
 

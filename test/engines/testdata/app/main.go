@@ -8,6 +8,7 @@
 //	app devour      use more and more memory, up to 256 MiB
 //	app dump N      print N megabytes of long lines and binary data, and their checksum to the standard error
 //	app flood       print until the output is blocked, and then the number of bytes to the standard error
+//	app chatter     print a numbered line every 10 ms, and one of 39 KB after every 100
 //	app converse    repeat each line of the input, until it is "exit"
 //	app visit FILE  append the hostname to a file, print the file, and run until the end
 //	app get URL     ask another one, and print what it says
@@ -35,7 +36,7 @@ import (
 )
 
 func main() {
-	verbs := map[string]func(){"describe": describe, "converse": converse, "devour": devour, "flood": flood}
+	verbs := map[string]func(){"describe": describe, "converse": converse, "devour": devour, "flood": flood, "chatter": chatter}
 	if run := verbs[strings.Join(os.Args[1:], " ")]; run != nil {
 		run()
 	}

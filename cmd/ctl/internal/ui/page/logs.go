@@ -3,13 +3,10 @@ package page
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -27,9 +24,15 @@ const (
 	logLines      = 200  // of each task, unless the user asks for more
 	logShown      = 2000 // lines in the view; a download has all
 	logBytes      = 32 << 20
-	logLineBytes  = 4 << 10
+	logLineLength = 4000 // characters of a line in the view; a search and a download have all
 	logWait       = 5 * time.Second
 )
+
+// lineOverhead is what a line counts against logBytes besides its text, so that empty lines have a limit too.
+const lineOverhead = 64
+
+// deepLogPause is the time between two refreshes with more than logLines. The engines send all lines again each time.
+const deepLogPause = 10 * time.Second
 
 // logDepths returns the numbers of lines of each task that the user can choose from.
 func logDepths() []int { return []int{logLines, 1000, 5000} }
@@ -43,12 +46,9 @@ type logsView struct {
 	Lines        []logLine
 	Read, Hidden int    // the lines before the search, and the older matches that the view has no room for
 	Missing      string // why lines may be missing
-}
+	Pause        time.Duration
 
-type logLine struct {
-	At         *types.Timestamp
-	Task, Text string
-	Stderr     bool
+	failure error // of reading
 }
 
 // mayReadLogs is false for viewers, since containers print passwords, and for a followed swarm, whose engines talk to Docker's managers.
@@ -66,7 +66,9 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	if err != nil || !slices.Contains(v.Depths, v.Tail) {
 		return v, errkind.Field("lines", "%q is not one of %v", q.form.Get("lines"), v.Depths)
 	}
-	q.Still = v.Tail > logLines // the engines would send all those lines again for each refresh
+	if v.Tail > logLines {
+		v.Pause, q.Pause = deepLogPause, deepLogPause
+	}
 	q.Title = "Logs of " + v.Name
 	tasks, err := rollout.TasksOf(ctx, q.client, holdfast.Selector{ServiceIDs: services})
 	if err != nil {
@@ -76,6 +78,9 @@ func logs(ctx context.Context, q *request) (v logsView, _ error) {
 	tasks = newestOfEach(tasks, limit)
 	if len(tasks) > 0 {
 		v.read(ctx, q, tasks)
+	}
+	if errkind.Is(v.failure, errkind.NotAllowed) {
+		return v, v.failure
 	}
 	v.search()
 	if q.form.Has("download") {
@@ -145,33 +150,29 @@ func (v *logsView) file() string {
 func (v *logsView) read(ctx context.Context, q *request, tasks []*api.Task) {
 	ctx, cancel := context.WithTimeout(ctx, logWait)
 	defer cancel()
-	r := &api.SubscribeLogsRequest{Selector: &api.LogSelector{}, Options: &api.LogSubscriptionOptions{Tail: int64(-v.Tail - 1)}}
-	names := map[string]string{}
+
+	// Engines count the parts of a long line. One more part than is wanted shows that the first line may lack its beginning.
+	parts := v.Tail + 1
+	r := &api.SubscribeLogsRequest{Selector: &api.LogSelector{}, Options: &api.LogSubscriptionOptions{Tail: int64(-parts - 1)}}
+	joiner := newLineJoiner(tasks)
 	for _, t := range tasks {
 		r.Selector.TaskIDs = append(r.Selector.TaskIDs, t.ID)
-		names[t.ID] = taskName(t) + "." + shortID(t.ID)
 	}
-	v.Tasks = len(tasks)
+
 	size := 0
-	colours := regexp.MustCompile("\x1b\\[[0-9;]*m")
 	for m, err := range q.client.ReadLogs(ctx, r) {
 		if err != nil {
-			v.Missing = err.Error()
+			v.failure, v.Missing = err, err.Error()
 			break
 		}
-		for _, line := range m.Messages {
-			text := strings.TrimRight(string(line.Data[:min(len(line.Data), logLineBytes)]), "\r\n")
-			text = strings.ReplaceAll(colours.ReplaceAllString(text, ""), "\t", "    ")
-			if len(line.Data) > logLineBytes {
-				text += "…"
-			}
-			size += len(text)
-			v.Lines = append(v.Lines, logLine{line.Timestamp, names[line.Context.TaskID], text, line.Stream == api.LogStreamStderr})
+		for i := range m.Messages {
+			joiner.add(&m.Messages[i])
+			size += len(m.Messages[i].Data) + lineOverhead
 		}
-		if len(v.Lines) > 2*max(logTasks, len(tasks))*v.Tail || size > logBytes { // a long line comes in many parts
+		if size > logBytes {
 			v.Missing = "the lines are too long"
 			break
 		}
 	}
-	slices.SortStableFunc(v.Lines, func(a, b logLine) int { return timeOf(a.At).Compare(timeOf(b.At)) })
+	v.Tasks, v.Lines = len(tasks), joiner.lines(parts)
 }

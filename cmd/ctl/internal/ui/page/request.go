@@ -35,8 +35,9 @@ type request struct {
 	Stale    string // why the view may be out of date
 	Follows  bool   // a Docker swarm
 	Viewer   bool
-	Count    uint64 // of the watch
-	Still    bool   // the view is not refreshed
+	Count    uint64        // of the watch
+	Still    bool          // the view is not refreshed
+	Pause    time.Duration // between two refreshes, if that is longer than usual
 	At       time.Time
 	Content  template.HTML
 	server   *Server
@@ -94,9 +95,12 @@ func (q *request) begin(ctx context.Context, r *http.Request) (context.Context, 
 	q.form = r.Form
 	err := q.readCluster(ctx)
 	if errkind.Is(err, errkind.NoLeader) || errkind.Is(err, errkind.DeadlineReached) {
-		q.noLeader, q.Stale = true, "The managers have no leader. This page shows one manager's copy of the state, which may be out of date."
 		ctx = client.ReadLocal(ctx)
-		return ctx, q.readCluster(ctx)
+		if err := q.readCluster(ctx); err != nil {
+			return ctx, err
+		}
+		q.noLeader, q.Stale = true, "The managers have no leader. This page shows one manager's copy of the state, which may be out of date."
+		return ctx, nil
 	}
 	if err == nil && q.Follows {
 		q.Stale = q.followerStale(ctx)

@@ -25,6 +25,11 @@ function update(shown, wanted) {
     if (value === null) shown.removeAttribute(name);
     else shown.setAttribute(name, value);
   }
+  if (shown.role === "log") {
+    const held = isBeingRead(shown);
+    shown.classList.toggle("held", held);
+    if (held) return;
+  }
   let next = shown.firstChild;
   for (const child of [...wanted.childNodes]) {
     const match = find(next, child);
@@ -37,6 +42,17 @@ function update(shown, wanted) {
     next = match.nextSibling;
   }
   removeBetween(next, null);
+}
+
+/**
+ * Reports whether the user has scrolled back in a log, or has selected a part of it. Its oldest lines would otherwise vanish meanwhile.
+ * @param {Element} log
+ * @returns {boolean}
+ */
+function isBeingRead(log) {
+  const selection = getSelection();
+  const hasSelection = Boolean(selection && !selection.isCollapsed && selection.containsNode(log, true));
+  return hasSelection || log.scrollTop < -1; // the direction is reversed, so 0 is the end
 }
 
 /**
@@ -82,6 +98,12 @@ async function refresh(main) {
     if (!wanted) return "ctl ui was started again, and has a new address";
     if (response.status >= 500) return page.getElementById("error")?.textContent ?? "";
     update(main, wanted);
+
+    // After an error, the frame lacks the name of the view and of the cluster.
+    document.title = page.title;
+    const header = document.querySelector("header");
+    const wantedHeader = page.querySelector("header");
+    if (header && wantedHeader) update(header, wantedHeader);
     return "";
   } catch {
     return "ctl ui has ended";
@@ -91,6 +113,7 @@ async function refresh(main) {
 const main = document.getElementById("main");
 const lost = document.getElementById("lost");
 while (main?.dataset.count && lost) {
+  await new Promise((resume) => setTimeout(resume, Number(main.dataset.pause ?? 0)));
   const problem = await refresh(main);
   const text = `Not live, this is from ${main.dataset.at}: ${problem}`;
   if (lost.textContent !== text) lost.textContent = text; // a screen reader would read it again
