@@ -51,18 +51,20 @@ func TestStoppedDatabase(t *testing.T) {
 	t.Parallel()
 	s := newAwkwardSite(t, 1)
 
-	s.expect("ctl service stop db", 0, "db stopped")
+	s.expect("ctl service stop db", 0, "db is stopping")
 	s.expect("ctl service run db -- true", 0, "")
 	s.expect("ctl volume save data >data.tar", 0, "copied the volume data")
 	s.expect("ctl service move db --to "+s.hosts[1], 0, "db stays stopped")
+	s.expect("ctl volume rm --node "+s.hosts[0]+" data; ctl node drain --move-data "+s.hosts[1], 0, "db stays stopped")
+	s.expect("ctl node activate "+s.hosts[1], 0, "")
 	s.expect("docker service update --env-add A=b db", 1, "the service is stopped")
 	if running := append(s.containersOfDB(0), s.containersOfDB(1)...); len(running) > 0 {
 		t.Errorf("these containers run: %v", running)
 	}
 
-	s.expect("ctl service start db", 0, "db started")
-	s.runsOn(1)
-	s.wantFiles(1, "data")
+	s.expect("ctl service start db", 0, "db is starting")
+	s.runsOn(0)
+	s.wantFiles(0, "data")
 
 	// Only the engine knows this volume.
 	image, err := s.engines[0].shell(`tar -c -C ` + testcluster.Binaries(t) + ` app | docker import -c 'ENTRYPOINT ["/app"]' -c 'VOLUME /lib' -`)
@@ -71,5 +73,5 @@ func TestStoppedDatabase(t *testing.T) {
 	}
 	s.expect("ctl service create --name cache --constraint node.hostname=="+s.hosts[0]+" "+strings.TrimSpace(image)+" idle", 0, "")
 	s.expect("ctl service stop cache", 2, "cache has an anonymous volume at /lib")
-	s.expect("ctl service stop --yes cache", 0, "cache stopped")
+	s.expect("ctl service stop --yes cache", 0, "cache is stopping")
 }

@@ -89,6 +89,7 @@ func (t *draft) exitedUnexpectedly() bool {
 
 // stop tells a task to stop, and makes it history. Users see the reason only if the task has no engine yet.
 func (t *draft) stop(why string, c clock) {
+	wasParked := task.Parked(t.Task)
 	t.SlotState.Final, t.SlotState.Wait = false, api.SlotState_NOTHING
 	if !task.Wanted(t.Task) {
 		return
@@ -99,6 +100,9 @@ func (t *draft) stop(why string, c clock) {
 		t.SlotState.Withdrawn = task.Held(t.Task) || !task.Assigned(t.Task)
 	}
 	t.DesiredState = api.TaskState_SHUTDOWN
+	if wasParked { // it is not worth a place in the history
+		t.DesiredState = api.TaskState_REMOVE
+	}
 	if !task.Assigned(t.Task) { // no engine will report its end
 		t.Status.State, t.Status.Message, t.Status.Reason = api.TaskState_SHUTDOWN, why, nil
 		t.Status.Err = "" // it said what the task was waiting for

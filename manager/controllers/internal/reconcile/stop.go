@@ -88,7 +88,7 @@ func (e *editor) park(s *slot) {
 	case task.Ended(t.Task) && !e.spec.mayRestart(t):
 		e.finish(t)
 	case s.frozen: // the slot is filled when its node takes tasks again
-		e.retire(t)
+		t.stop(whyStopped, e.clock)
 		s.current = nil
 	case !task.Parked(t.Task), t.outdated && !e.templates.keepsSpec(t): // an earlier spec would keep its secrets from being removed
 		e.renew(s)
@@ -104,15 +104,6 @@ func (e *editor) renew(s *slot) {
 	state.NextStart, state.Crashes = nil, 0                              // the backoff begins anew
 	state.Replaces, state.Interrupted, state.ServedBefore = "", false, 0 // no update is to blame that the slot does not serve
 
-	e.retire(t)
-	e.create(s, s.NodeID, next, state)
-}
-
-// retire stops a task. A parked one is not worth a place in the history.
-func (e *editor) retire(t *draft) {
-	if task.Parked(t.Task) {
-		t.remove(e.clock)
-		return
-	}
 	t.stop(whyStopped, e.clock)
+	e.create(s, s.NodeID, next, state)
 }

@@ -29,12 +29,9 @@ func (w *waiter) noteServices() {
 }
 
 // success returns the sentence for a service whose wait has ended well. It returns "" if something is still to happen, because the
-// progress then ends with the next step or the next run.
+// progress then ends with the next step or the next run. The progress of a stop needs no sentence either.
 func (s *service) success(nodes map[string]*api.Node) string {
-	if s.over && s.err == nil && s.stops {
-		return fmt.Sprintf("Service %s has stopped.", s.name)
-	}
-	if !s.over || s.err != nil || s.now == nil || s.isScheduled() || (s.awaitsPromotion() && s.scaling == nil) {
+	if !s.over || s.stops || s.err != nil || s.now == nil || s.isScheduled() || (s.awaitsPromotion() && s.scaling == nil) {
 		return ""
 	}
 

@@ -65,7 +65,7 @@ func (n Noun) NewStop(env *command.Env) *cobra.Command {
 		for _, change := range result.Changes {
 			wait.ForStop(change.ID)
 		}
-		return report(ctx, env, c, result, "stopped", "was already stopped")
+		return report(ctx, env, c, result, "is stopping", "was already stopped")
 	})
 	wait.AddFlag(cmd.Flags())
 	env.AddYes(cmd.Flags(), askRunningJob, askAnonymousVolume)
@@ -89,7 +89,7 @@ func (n Noun) NewStart(env *command.Env) *cobra.Command {
 		for _, s := range services {
 			wait.ForStart(env, s)
 		}
-		return report(ctx, env, c, result, "started", "was not stopped")
+		return report(ctx, env, c, result, "is starting", "was not stopped")
 	})
 	wait.AddFlag(cmd.Flags())
 	return cmd

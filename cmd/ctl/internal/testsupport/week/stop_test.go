@@ -59,8 +59,8 @@ func (w *world) checkHalted(stop outcome) {
 		return
 	}
 
-	for _, line := range regexp.MustCompile(`(?m)^(\S+) stopped$`).FindAllStringSubmatch(stop.output, -1) {
-		name := strings.TrimSuffix(line[1], ":")
+	for _, line := range regexp.MustCompile(`(?m)^(\S+): stopped$`).FindAllStringSubmatch(stop.output, -1) {
+		name := line[1]
 		w.halted = append(w.halted, name)
 		if n := len(w.running(name)); n > 0 {
 			w.fail("%s is stopped, but %d containers run", name, n)
@@ -116,7 +116,7 @@ func TestStopLeavesNoTrace(t *testing.T) {
 		}
 		before := records()
 
-		w.wantExit("stack stop shop", 0, "shop_web stopped")
+		w.wantExit("stack stop shop", 0, "shop_web is stopping")
 		w.wantExit("stack stop shop", 0, "shop_web was already stopped")
 		w.wantContainers("shop_web")
 		w.wantExit("stack wait shop", 1, "ctl stack start shop")
@@ -124,7 +124,7 @@ func TestStopLeavesNoTrace(t *testing.T) {
 		w.checkViews("shop_db")
 
 		time.Sleep(time.Hour)
-		w.wantExit("stack start shop", 0, "shop_web started") // the model checks the migration and the database's node
+		w.wantExit("stack start shop", 0, "shop_web is starting") // the model checks the migration and the database's node
 		w.wantContainers("shop_web", w.file.web, w.file.web, w.file.web)
 		w.wantExit("stack start shop", 0, "shop_web was not stopped")
 		if after := records(); after != before || !strings.Contains(after, "generation") {
@@ -310,7 +310,7 @@ func TestStopInterruptsAJob(t *testing.T) {
 				w.must("service create -d --name job --mode replicated-job " + flags + " job:1-good")
 				time.Sleep(time.Hour)
 				w.wantExit("service stop job", 2, "--yes=stop-job")
-				w.wantExit("service stop --yes=stop-job job", 0, "job stopped")
+				w.wantExit("service stop --yes=stop-job job", 0, "job is stopping")
 				time.Sleep(3 * time.Hour)
 				w.wantContainers("job")
 
