@@ -64,7 +64,7 @@ func (w *waiter) followDependencies(s *service) {
 
 // failedDependency returns the name of a job or service that has failed, and without which a service cannot start. Otherwise it returns "".
 func (w *waiter) failedDependency(s *service) string {
-	if s.now == nil || s.scaling != nil || s.leaves != nil || len(s.now.Spec.DependsOn) == 0 {
+	if s.now == nil || s.stops || s.scaling != nil || s.leaves != nil || len(s.now.Spec.DependsOn) == 0 {
 		return ""
 	}
 	if tasks := s.sorted(); !progress.AwaitsDependency(s.now, tasks) || !progress.NeedsDependencies(s.now, tasks) {

@@ -120,7 +120,7 @@ func (w *world) namedImage(a *action) string {
 	}
 	for _, v := range versions {
 		if v.Version == number {
-			return find(string(v.Object.Spec), `(web:[\w-]+)`)
+			return find(string(v.Object.Spec), `"image": "(web:[\w-]+)`) // the label may have an earlier image
 		}
 	}
 	return ""
@@ -221,7 +221,7 @@ func (w *world) record(a *action) {
 	if a.has("promote") && a.unpromoted && !strings.Contains(a.output, " promoted") {
 		w.approved[a.before.image] = false
 	}
-	protectsData := a.has("--to") && strings.Contains(a.output, "--yes=other-volume")
+	protectsData := strings.Contains(a.output, "--yes=other-volume")
 	if (a.code == 2 && !protectsData) || strings.Contains(a.output, "not implemented") {
 		w.fail("the command is not understood: %s", a.line)
 	}

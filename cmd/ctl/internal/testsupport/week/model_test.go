@@ -72,7 +72,8 @@ func (w *world) hasEarnedPromotion(image string) bool {
 func (w *world) firstCrashLike(other *container) time.Time {
 	first := time.Now()
 	for _, c := range w.containers {
-		isKnown := w.lostAt[c.Node].Before(c.Started) // the managers cannot know of a crash on a node that they have lost
+		// The managers cannot know of a crash on a node that they have lost.
+		isKnown := w.lostAt[c.Node].Before(c.Started) && !w.Engine(c.Node).CutOff
 		if c.Image == other.Image && c.Secret == other.Secret && c.State == api.TaskState_FAILED && c.Ended.Before(first) && isKnown {
 			first = c.Ended
 		}

@@ -296,6 +296,18 @@ func TestStopFailsNoRelease(t *testing.T) {
 	})
 }
 
+func TestStopDoesNotWaitForAFailedMigration(t *testing.T) {
+	inWorld(t, setting{kind: stack, failureAction: "pause"}, func(w *world) {
+		w.file.web, w.file.migrate = w.build("web", good), w.build("migrate", breaks)
+		w.wantSuccess(w.ctl("stack deploy -c - shop", w.compose()), false)
+		w.must("stack stop shop")
+
+		w.wantExit("stack start -d shop", 0, "the last run of shop_migrate has failed")
+		time.Sleep(5 * time.Minute)
+		w.wantContainers("shop_web", slices.Repeat([]string{w.firstImage()}, 3)...)
+	})
+}
+
 func TestStopInterruptsAJob(t *testing.T) {
 	for flags, c := range map[string]struct {
 		outcome  string
