@@ -107,6 +107,14 @@ func revive(tx *store.Tx, log store.Log, version *api.Service, namesNoVersion bo
 		return version
 	}
 	again.VersionRecords = last.VersionRecords
+
+	// A version gets its record when it is replaced, and a removal writes none.
+	if removal, isKept := log.Get(removedAt); isKept {
+		if final := versionrecord.FinalRecord(then, last, removal.At); final.Outcome == api.VersionRecord_FAILED {
+			versionrecord.RecordFailure(tx, &again, last.Meta.SpecVersion.Index, final.Reason)
+		}
+	}
+
 	if !versionrecord.AwaitsPromotion(then, last) {
 		return &again
 	}
