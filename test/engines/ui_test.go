@@ -126,7 +126,7 @@ func TestReturnToAFailedVersion(t *testing.T) {
 		t.Errorf("without the user's consent, the page says: %s", v.Text())
 	}
 	s.follow("Roll back to v2…")
-	s.sees("#warning", "Version 2 failed when it was last deployed")
+	s.sees("#warning", "version 2 of web failed when it was last deployed")
 	s.until(`(anyway.focus(), true)`)
 	s.press(" ")
 	s.until(`(anyway.checked && (reason.focus(), true))`)
@@ -306,7 +306,8 @@ func (f *follower) rollBackInPage(service, version string) {
 	if strings.Contains(view.Text(), "Scale") {
 		f.t.Errorf("the page offers to scale a service of the swarm: %s", view.Text())
 	}
-	if done := p.Confirm(p.Follow(view, "Roll back to "+version+"…"), "from the page"); !strings.Contains(done.Text(), "from the page") {
+	done := p.Confirm(p.Follow(view, "Roll back to "+version+"…"), "from the page", "change-swarm")
+	if !strings.Contains(done.Text(), "from the page") {
 		f.t.Errorf("after the rollback, the page says: %s", done.Text())
 	}
 }

@@ -105,11 +105,17 @@ func (p *Page) Follow(from View, text string) View {
 	return p.Get(p.find(from, `href="([^"]*)">`+regexp.QuoteMeta(text)+`</a>`))
 }
 
-// Confirm confirms the action that a view shows.
-func (p *Page) Confirm(shown View, reason string) View {
+// Confirm confirms the action that a view shows, and ticks the boxes of the questions with some names.
+func (p *Page) Confirm(shown View, reason string, yes ...string) View {
 	p.t.Helper()
-	form := url.Values{"seen": {p.find(shown, `name="seen" value="([^"]*)"`)}, "reason": {reason}}
-	return p.Post(p.find(shown, `method="post" action="([^"]*)"`), form)
+	form := url.Values{"seen": {p.find(shown, `name="seen" value="([^"]*)"`)}, "reason": {reason}, "yes": yes}
+	return p.Post(p.FormAddress(shown), form)
+}
+
+// FormAddress returns the relative address of the action that a view shows, which has its request ID.
+func (p *Page) FormAddress(shown View) string {
+	p.t.Helper()
+	return p.find(shown, `method="post" action="([^"]*)"`)
 }
 
 func (p *Page) find(v View, pattern string) string {

@@ -51,7 +51,7 @@ func TestPagePromotesStack(t *testing.T) {
 	lacks(t, shown, "app:2", "updateStatus", "endpoint")
 	says(t, p.Confirm(shown, "it works"), ok, "Release 3")
 	lacks(t, p.Await(shopView, "Release 3 deployed", "Release 2 never promoted"), "Promote…", "Abort…")
-	says(t, p.Confirm(shown, "twice"), conflict, "no update is held")
+	says(t, p.Confirm(shown, "twice"), ok, "is not done again")
 
 	// An abort would take back the release, which these canaries do not belong to.
 	f.change("service", "update", "--env-add", "A=b", "shop_web")
@@ -80,7 +80,7 @@ func TestPageAbortsRelease(t *testing.T) {
 	says(t, shown, ok, "Abort release 3 of shop", `"app:3" → "app:1"`, "returns to release 1", "stack rollback shop Reason")
 	lacks(t, shown, "rotated-data")
 	lacks(t, says(t, p.Confirm(shown, "too slow"), ok, "(rollback to 1) too slow", "Release 3 aborted"), "Abort…")
-	says(t, p.Confirm(shown, "twice"), conflict, "no pending release that can be aborted")
+	says(t, p.Confirm(shown, "twice"), ok, "is not done again")
 	if now := secretOf(); now != rotated || !strings.Contains(now, "shop_key") {
 		t.Errorf("the secret was %q before the abort, and is %q now", rotated, now)
 	}

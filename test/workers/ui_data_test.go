@@ -33,8 +33,8 @@ func TestPageFollowsDataThroughDrain(t *testing.T) {
 	f.serve(1, "--mount", dataMount, "--update-monitor", "10ms")
 	p.Await(webView, "v1 1 running")
 	f.change("node", "activate", otherNode)
-	shown = says(t, p.Confirm(shown, "new disk"), http.StatusConflict, cannotLeave, "stopped until the node is active again")
-	says(t, p.Confirm(shown, "new disk"), ok, "Activate…")
+	shown = says(t, p.Confirm(shown, "new disk"), http.StatusConflict, cannotLeave, "Stop these tasks until their node is active again?")
+	says(t, p.Confirm(shown, "new disk", "stop-tasks"), ok, "Activate…")
 
 	const waits = "its data is on node " + homeNode + ", which is drained"
 	p.Await("", "Service web", waits, "ctl service home --accept web")

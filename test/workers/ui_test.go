@@ -61,7 +61,7 @@ func TestPageActions(t *testing.T) {
 	shown = says(t, p.Confirm(shown, "more users"), conflict, "changed after this page was loaded", `replicas 3 → 5`)
 	p.Await(web, "3 of 3 tasks are running")
 	says(t, p.Confirm(shown, "more users"), ok, `more users spec.replicated.replicas 3 → 5`)
-	says(t, p.Confirm(shown, "twice"), conflict, "There is nothing to change")
+	says(t, p.Confirm(shown, "twice"), ok, "is not done again")
 	p.Await(web, "5 of 5 tasks are running")
 
 	f.change("service", "update", "--detach", "--image", "app:2", "web")

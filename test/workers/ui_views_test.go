@@ -113,7 +113,7 @@ func TestPageRestartsAndRuns(t *testing.T) {
 	f.serve(2, "--update-monitor", "10ms")
 	shown := says(t, p.Follow(p.Await("service?name=web", "v1 2 running"), "Restart…"), ok, "service update --force web")
 	says(t, p.Confirm(shown, "it hangs"), ok, "it hangs")
-	says(t, p.Confirm(shown, "twice"), conflict, "changed after this page was loaded")
+	says(t, p.Confirm(shown, "twice"), ok, "is not done again")
 	p.Await("service?name=web", "v2 2 running", "Earlier tasks (2)", "Restart…")
 
 	// The schedule is suspended, so that the time of day does not matter.
@@ -122,7 +122,7 @@ func TestPageRestartsAndRuns(t *testing.T) {
 	job := says(t, p.Get("service?name=job"), ok, "Schedule 17 3 * * * UTC, on overlap: skip, suspended")
 	shown = says(t, p.Follow(job, "Run now…"), ok, "A new run of the job starts", "service update --force job")
 	says(t, p.Confirm(shown, "before the move"), ok, "before the move", "Runs Outcome")
-	says(t, p.Confirm(shown, "twice"), conflict, "changed after this page was loaded")
+	says(t, p.Confirm(shown, "twice"), ok, "is not done again")
 	says(t, p.Get("do?action=restart&id=job"), conflict, "can be run but not restarted")
 }
 

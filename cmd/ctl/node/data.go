@@ -11,29 +11,22 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/engine"
 	"holdfast/cmd/ctl/internal/localvolume"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/localdata"
 	"holdfast/internal/terminal/display"
 )
 
-// noteBoundTasks names the tasks that cannot leave some nodes, and reports whether there are any.
-func noteBoundTasks(ctx context.Context, env *command.Env, c *client.Client, names []string) (hasAny bool, _ error) {
-	for _, name := range names {
-		n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name)
-		if err != nil { // the command itself reports the error
-			continue
-		}
-		bound, err := volumecheck.BoundTo(ctx, c, n)
-		if err != nil {
-			return false, err
-		}
-		for _, line := range bound {
-			env.Notef("warning: %s", line)
-		}
-		hasAny = hasAny || len(bound) > 0
+// noteBoundTasks names the tasks that cannot leave a node.
+func noteBoundTasks(ctx context.Context, env *command.Env, c *client.Client, name string) error {
+	n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name)
+	if err != nil {
+		return err
 	}
-	return hasAny, nil
+	bound, err := volumecheck.BoundTo(ctx, c, n)
+	past.Warn(env, bound)
+	return err
 }
 
 // dataOn returns the slots whose home is a node, in Staying, and its volumes.

@@ -11,8 +11,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/localvolume"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
@@ -97,20 +99,22 @@ func (o *drainOptions) check() error {
 
 // begin drains some nodes, and returns the IDs of those that it has changed.
 func (o *drainOptions) begin(ctx context.Context, env *command.Env, c *client.Client, names []string) ([]string, error) {
-	hasBound, err := noteBoundTasks(ctx, env, c, names)
-	if err != nil {
-		return nil, err
+	var nodes []*api.Node
+	for _, name := range names {
+		if n, err := command.ResolveAs[*api.Node](ctx, c, kinds.Node(), name); err == nil { // setAvailability reports the error
+			nodes = append(nodes, n)
+		}
 	}
 
 	e := o.edit()
-	e.drain.StopBoundTasks = hasBound && e.drain.Deadline == nil
-	ctx, cancel, err := env.Agree(ctx, command.Question{
-		Name:    volumecheck.AskStop,
-		Causes:  command.CauseIf(e.drain.StopBoundTasks, "some tasks cannot leave their data, and stop until their node is active again"),
-		IsShown: true,
-		WayOut:  "to take their data along instead, add --move-data",
-		Prompt:  "Stop these tasks until their node is active again?",
-	})
+	planned, err := change.PlanDrain(ctx, c, nodes, e.drain)
+	if err != nil {
+		return nil, err
+	}
+	e.drain = planned.Drain
+	past.Warn(env, planned.Warnings)
+
+	ctx, cancel, err := env.Agree(ctx, planned.Question)
 	defer cancel()
 	if err != nil {
 		return nil, err
@@ -125,11 +129,6 @@ func (o *drainOptions) edit() edit {
 		e.drain.Deadline = types.DurationProto(o.deadline)
 	}
 	return e
-}
-
-// limited reports whether a drain stops tasks that no other node has taken over.
-func limited(d *api.Drain) bool {
-	return d.GetDeadline() != nil || d.GetEvict() || d.GetStopBoundTasks()
 }
 
 func newActivate(env *command.Env) *cobra.Command {

@@ -10,6 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/command/values"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
 )
@@ -68,7 +69,7 @@ func runUpdate(ctx context.Context, env *command.Env, c *client.Client, o *updat
 		return err
 	}
 	if o.availability == "drain" { // as with docker, this stops them
-		if _, err := noteBoundTasks(ctx, env, c, []string{name}); err != nil {
+		if err := noteBoundTasks(ctx, env, c, name); err != nil {
 			return err
 		}
 	}
@@ -135,8 +136,8 @@ func (e edit) apply(spec *api.NodeSpec) {
 	if e.availability != nil {
 		spec.Availability = *e.availability
 	}
-	if e.drain != nil && (limited(e.drain) || limited(spec.Drain) || spec.Drain == nil) { // repeating a plain drain changes nothing
-		spec.Drain = e.drain
+	if e.drain != nil {
+		change.SetDrain(spec, e.drain)
 	}
 	spec.Annotations.Labels = values.EditLabels(spec.Annotations.Labels, e.remove, e.add)
 }

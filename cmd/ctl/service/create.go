@@ -9,8 +9,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/terminal/cli"
@@ -110,7 +112,7 @@ func runCreate(ctx context.Context, env *command.Env, c *client.Client, o *creat
 	if err != nil {
 		return err
 	}
-	warn(ctx, env, c, nil, r.Service)
+	past.Warn(env, change.SpecWarnings(ctx, c, nil, r.Service))
 	o.wait.For(r.Service.ID)
 	o.wait.Expect(r.Service)
 	return command.PrintCreated(env, kinds.Service(), r.Service)

@@ -13,6 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/volumecheck"
@@ -91,10 +92,8 @@ func (o *rollbackOptions) run(ctx context.Context, env *command.Env, c *client.C
 
 // warnOfEarlierData warns if a rollback returns to secrets or configs whose names now belong to their successors.
 func warnOfEarlierData(ctx context.Context, env *command.Env, c *client.Client, s *api.Service) {
-	lines, _ := rollout.EarlierData(ctx, c, s) // the rollback does not depend on this warning
-	for _, line := range lines {
-		env.Notef("warning: service %s: %s", s.Spec.Annotations.Name, line)
-	}
+	lines := change.EarlierDataWarnings(ctx, c, s)
+	past.Warn(env, lines)
 	if len(lines) > 0 {
 		env.Notef("a tool that looks up the name when it edits the service brings the newer content back; " +
 			"to prevent that, rotate to the earlier content")

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/command/values"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/deploy/stopping"
@@ -20,7 +21,6 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/specwarn"
 	"holdfast/internal/terminal/cli"
 )
 
@@ -292,7 +292,7 @@ func changeService(
 		if err != nil {
 			return nil, err
 		}
-		warn(ctx, env, c, old, r.Service)
+		past.Warn(env, change.SpecWarnings(ctx, c, old, r.Service))
 		if req.Rollback == api.UpdateServiceRequest_NONE { // otherwise the user was asked
 			env.Warn(volumecheck.Question(volumecheck.Replaced(old, &r.Service.Spec)))
 		}
@@ -301,15 +301,4 @@ func changeService(
 		}
 		return r.Service, nil
 	})
-}
-
-// warn prints what has no effect in the spec of a service. old is the spec that it has replaced, or nil.
-func warn(ctx context.Context, env *command.Env, c *client.Client, old *api.ServiceSpec, s *api.Service) {
-	spec, nodes, tasks := &s.Spec, c.Nodes(ctx, nil), c.Tasks(ctx, &api.ListTasksRequest_Filters{ServiceIDs: []string{s.ID}})
-	for _, warning := range slices.Concat(
-		specwarn.Service(old, spec), specwarn.Changes(old, spec, tasks),
-		specwarn.Socket(spec, nodes), specwarn.Constraints(spec, nodes), specwarn.Engines(spec, nodes),
-	) {
-		env.Notef("warning: service %s: %s", spec.Annotations.Name, warning)
-	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/objects/past"
-	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
 )
@@ -39,16 +39,8 @@ func printDeployed(env *command.Env, stack string, r *holdfast.DeployResponse, d
 
 // noteStopped says what a deployment does with the stopped services of a stack.
 func noteStopped(env *command.Env, stack string, r *holdfast.DeployResponse, dryRun bool) {
-	switch {
-	case env.Quiet():
-	case r.Started && dryRun:
-		env.Notef("the stack %s is stopped, and would be started", stack)
-	case r.Started:
-		env.Notef("the stack %s was stopped, and is started now", stack)
-	case len(r.Stopped) == 1:
-		env.Notef("%s", progress.StaysStopped(r.Stopped[0]))
-	case len(r.Stopped) > 1:
-		env.Notef("%s stay stopped; to start them: ctl stack start %s", display.And(r.Stopped), display.ShellWord(stack))
+	if note := change.StoppedNote(stack, r, dryRun); note != "" && !env.Quiet() {
+		env.Notef("%s", note)
 	}
 }
 

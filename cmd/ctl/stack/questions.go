@@ -10,6 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/switchoff"
 	"holdfast/cmd/ctl/internal/volumecheck"
@@ -26,7 +27,7 @@ const (
 // deployQuestions returns the names of all questions about a deployment.
 func deployQuestions() []string {
 	return []string{
-		askUnset, volumecheck.Ask, switchoff.Ask, askStopJob, askHostNetwork, switchoff.AskAlias, askCollision, askRotation,
+		askUnset, volumecheck.Ask, switchoff.Ask, change.AskStopJob, askHostNetwork, switchoff.AskAlias, askCollision, askRotation,
 		askUnstick, registry.AskKeepBuild,
 	}
 }
@@ -51,7 +52,7 @@ func (o *deployOptions) questions(
 	if err != nil {
 		return nil, err
 	}
-	stopped, err := stoppedJobs(ctx, c, r.Name, planned)
+	stopped, err := change.StoppedJobs(ctx, c, r.Name, planned)
 	if err != nil {
 		return nil, err
 	}

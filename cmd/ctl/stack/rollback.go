@@ -11,6 +11,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/volumecheck"
@@ -39,7 +40,7 @@ func newRollback(env *command.Env) *cobra.Command {
 	}
 	o.addFlags(cmd.Flags())
 	o.wait.AddFlag(cmd.Flags())
-	env.AddYes(cmd.Flags(), command.AskSwarm, volumecheck.Ask, askStopJob)
+	env.AddYes(cmd.Flags(), command.AskSwarm, volumecheck.Ask, change.AskStopJob)
 	cmd.Flags().Uint64Var(&o.to, "to", 0, "`NUMBER` of the release to roll back to")
 	return cmd
 }
@@ -56,7 +57,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 			Expect: &holdfast.RollbackRequest_ExpectRelease{ExpectRelease: expect}, ExpectIgnoresRecorded: !o.flags.Changed(expectFlag),
 		})
 	}
-	change := func(ctx context.Context) error {
+	apply := func(ctx context.Context) error {
 		done, err := rollback(ctx, o.dryRun)
 		if err != nil {
 			return err
@@ -74,13 +75,13 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 	// If the dry run fails, the rollback says why.
 	var questions []command.Question
 	if planned, failure := rollback(ctx, true); failure == nil {
-		if questions, err = o.questions(ctx, c, name, planned); err != nil {
+		if questions, err = change.RollbackQuestions(ctx, c, name, o.to, planned); err != nil {
 			return err
 		}
 	}
 	if o.dryRun {
 		env.Warn(questions...)
-		return change(ctx)
+		return apply(ctx)
 	}
 
 	ctx, cancel, err := env.Agree(ctx, questions...)
@@ -96,19 +97,7 @@ func runRollback(ctx context.Context, env *command.Env, c *client.Client, o *rol
 		err = printDryRun(preview, name, planned)
 		o.explain(ctx, preview, c, name, planned, false)
 		return true, err
-	}, change)
-}
-
-// questions returns what the user must agree to before a planned rollback.
-func (o *rollbackOptions) questions(
-	ctx context.Context, c *client.Client, stack string, planned *holdfast.DeployResponse,
-) ([]command.Question, error) {
-	replaced, err := volumecheck.InRollback(ctx, c, stack, o.to, planned)
-	if err != nil {
-		return nil, err
-	}
-	stopped, err := stoppedJobs(ctx, c, stack, planned)
-	return []command.Question{volumecheck.Question(replaced), stopped}, err
+	}, apply)
 }
 
 // explain says where a rollback leads, and what it skips and keeps. withFields adds what goes back, which a dry run has shown already.
@@ -152,11 +141,7 @@ func warnOfFailedRelease(ctx context.Context, env *command.Env, c *client.Client
 	if err != nil {
 		return
 	}
-	for _, r := range history.Releases {
-		if r.Number == number && hasFailed(r) {
-			env.Notef("warning: release %d of %s failed when it was deployed: %s", number, name, r.Failure)
-		} else if r.Number == number && r.NeverPromoted {
-			env.Notef("warning: the canaries of release %d of %s were never promoted; all tasks get its specs now", number, name)
-		}
+	if warning := past.FailedRelease(name, history.Releases, number); warning != "" {
+		env.Notef("warning: %s", warning)
 	}
 }

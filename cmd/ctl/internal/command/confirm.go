@@ -14,6 +14,11 @@ import (
 // AskSwarm is the name of the question of ChangeOrConfirm.
 const AskSwarm = "change-swarm"
 
+// SwarmQuestion asks before a change that is sent to the Docker swarm which the cluster follows.
+func SwarmQuestion() Question {
+	return Question{Name: AskSwarm, Causes: []string{"this changes a Docker swarm"}, IsShown: true, Prompt: "Change the Docker swarm?"}
+}
+
 // ChangeOrConfirm calls change. If the cluster follows a Docker swarm, which the change is sent to, it calls show before, and asks the
 // user. show prints what will change to the given Env, and reports whether there is anything.
 func (e *Env) ChangeOrConfirm(
@@ -32,9 +37,7 @@ func (e *Env) ChangeOrConfirm(
 		return err
 	}
 
-	ctx, cancel, err := e.Agree(ctx, Question{
-		Name: AskSwarm, Causes: []string{"this changes a Docker swarm"}, IsShown: true, Prompt: "Change the Docker swarm?",
-	})
+	ctx, cancel, err := e.Agree(ctx, SwarmQuestion())
 	defer cancel()
 	if err != nil {
 		return err

@@ -33,8 +33,11 @@ const (
 	maxAsking      = 8
 )
 
-// Questions returns what a user must agree to before some services are stopped.
-func Questions(ctx context.Context, env *command.Env, c *client.Client, services []*api.Service) ([]command.Question, error) {
+// Questions returns what a user must agree to before some services are stopped, and warnings about what could not be found out. Only the
+// engines know the anonymous volumes that an image declares.
+func Questions(
+	ctx context.Context, c *client.Client, services []*api.Service, asksEngines bool,
+) (_ []command.Question, warnings []string, _ error) {
 	services = slices.DeleteFunc(slices.Clone(services), progress.IsStopped)
 	slices.SortFunc(services, func(a, b *api.Service) int {
 		return display.CompareNames(a.Spec.Annotations.Name, b.Spec.Annotations.Name)
@@ -45,7 +48,7 @@ func Questions(ctx context.Context, env *command.Env, c *client.Client, services
 	for _, s := range services {
 		tasks, err := rollout.TasksOf(ctx, c, holdfast.Selector{ServiceIDs: []string{s.ID}})
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 
 		hasBegun := func(t *api.Task) bool { return task.HasBegunRun(s, t) }
@@ -57,11 +60,12 @@ func Questions(ctx context.Context, env *command.Env, c *client.Client, services
 		}
 	}
 
+	causes, warnings := anonymousVolumes(ctx, c, samples, asksEngines)
 	volumes := command.Question{
-		Name: askAnonymousVolume, Causes: anonymousVolumes(ctx, env, c, samples), Prompt: "Stop, and leave that data behind?",
+		Name: askAnonymousVolume, Causes: causes, Prompt: "Stop, and leave that data behind?",
 		WayOut: "to keep the data, copy it first: ctl service cp SERVICE:PATH DIRECTORY",
 	}
-	return []command.Question{jobs, volumes}, nil
+	return []command.Question{jobs, volumes}, warnings, nil
 }
 
 func fateOfRun(job *api.Service) string {
@@ -86,7 +90,7 @@ func oneOfEachSpec(tasks []*api.Task) (samples []*api.Task) {
 }
 
 // anonymousVolumes describes the anonymous volumes of some tasks. If an engine cannot be asked, only those in the spec are known.
-func anonymousVolumes(ctx context.Context, env *command.Env, c *client.Client, tasks []*api.Task) (causes []string) {
+func anonymousVolumes(ctx context.Context, c *client.Client, tasks []*api.Task, asksEngines bool) (causes, warnings []string) {
 	ctx, cancel := context.WithTimeout(ctx, patienceWithin(ctx))
 	defer cancel()
 
@@ -94,7 +98,7 @@ func anonymousVolumes(ctx context.Context, env *command.Env, c *client.Client, t
 	var asking errgroup.Group
 	asking.SetLimit(maxAsking)
 	for i, t := range tasks {
-		if !env.IsAnswered(askAnonymousVolume) {
+		if asksEngines {
 			asking.Go(func() error {
 				paths[i], errs[i] = diagnosis.AnonymousVolumes(ctx, c.Containers(), t)
 				return nil
@@ -108,7 +112,7 @@ func anonymousVolumes(ctx context.Context, env *command.Env, c *client.Client, t
 		name := t.ServiceAnnotations.Name
 		if errs[i] != nil && !errkind.Is(errs[i], errkind.NotAllowed) && !warned[name] {
 			warned[name] = true
-			env.Notef("warning: it is not known whether the image of %s declares an anonymous volume: %v", name, errs[i])
+			warnings = append(warnings, fmt.Sprintf("it is not known whether the image of %s declares an anonymous volume: %v", name, errs[i]))
 		}
 
 		for _, m := range t.Spec.GetContainer().GetMounts() {
@@ -120,7 +124,7 @@ func anonymousVolumes(ctx context.Context, env *command.Env, c *client.Client, t
 			causes = append(causes, fmt.Sprintf("%s has an anonymous volume at %s, and will start with an empty one", name, path))
 		}
 	}
-	return slices.Compact(causes)
+	return slices.Compact(causes), warnings
 }
 
 // patienceWithin leaves half of a command's time for the stop itself.

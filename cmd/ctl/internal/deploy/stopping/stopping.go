@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
@@ -48,10 +49,11 @@ func (n Noun) NewStop(env *command.Env) *cobra.Command {
 			return err
 		}
 
-		questions, err := Questions(ctx, env, c, services)
+		questions, warnings, err := Questions(ctx, c, services, !env.IsAnswered(askAnonymousVolume))
 		if err != nil {
 			return err
 		}
+		past.Warn(env, warnings)
 		ctx, cancel, err := env.Agree(ctx, questions...)
 		defer cancel()
 		if err != nil {
@@ -158,10 +160,13 @@ func report(ctx context.Context, env *command.Env, c *client.Client, r *holdfast
 	return nil
 }
 
+// AwaitsStart reports whether StartScaled would start a service.
+func AwaitsStart(s *api.Service) bool { return progress.IsStopped(s) && progress.WantedSlots(s) > 0 }
+
 // StartScaled starts a service that is still stopped after a user has scaled it above 0. The managers see no scaling in the number that
 // the service already has.
 func StartScaled(ctx context.Context, c *client.Client, s *api.Service) (*api.Service, error) {
-	if !progress.IsStopped(s) || progress.WantedSlots(s) == 0 {
+	if !AwaitsStart(s) {
 		return s, nil
 	}
 	if _, err := c.Stops().Start(ctx, &holdfast.StopSelection{ServiceIDs: []string{s.ID}}); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
@@ -65,7 +66,7 @@ func RunRestore(ctx context.Context, env *command.Env, c *client.Client, k *kind
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return err
 	}
-	ctx, cancel, err := env.Agree(ctx, volumecheck.Question(replacedVolumes(ctx, c, r)))
+	ctx, cancel, err := env.Agree(ctx, restoreQuestion(ctx, c, k, *r, arg))
 	defer cancel()
 	if err != nil {
 		return err
@@ -76,36 +77,30 @@ func RunRestore(ctx context.Context, env *command.Env, c *client.Client, k *kind
 		explains = false
 		return showRestore(ctx, preview, c, k, r, arg)
 	}, func(ctx context.Context) error {
-		if !explains {
-			return restore(ctx, env, c, k, r, arg)
-		}
-		before, _ := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: r.ID}) // nil if the object was removed
-		if err := restore(ctx, env, c, k, r, arg); err != nil || before == nil {
+		before, _ := present(ctx, c, k, r.ID) // if that cannot be read, the restore says why
+		if err := restore(ctx, env, c, k, r, arg, before); err != nil || before == nil || !explains {
 			return err
 		}
-		noteChanges(ctx, env, c, k, before.Object.Value())
+		noteChanges(ctx, env, c, k, before)
 		return nil
 	})
 }
 
-// replacedVolumes returns the volumes of a service that a restore would replace with others. If that cannot be found out, the restore fails
-// too, and says why.
-func replacedVolumes(ctx context.Context, c *client.Client, r *holdfast.Restore) []string {
+// restoreQuestion returns the question of a restore. If that cannot be found out, the restore fails too, and says why.
+func restoreQuestion(ctx context.Context, c *client.Client, k *kinds.Kind, r holdfast.Restore, arg string) command.Question {
 	if r.Kind != holdfast.Kind_KIND_SERVICE {
-		return nil
+		return command.Question{}
 	}
-	before, err := c.Objects().Get(ctx, &holdfast.GetRequest{Kind: r.Kind, ID: r.ID})
-	if err != nil || len(before.Object.GetService().Spec.Task.GetContainer().GetMounts()) == 0 {
-		return nil
+	before, _ := present(ctx, c, k, r.ID)
+	if s, _ := before.(*api.Service); s == nil || len(s.Spec.Task.GetContainer().GetMounts()) == 0 {
+		return command.Question{}
 	}
 
-	planned, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{
-		{Op: &holdfast.Operation_Restore{Restore: r}}, {Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}},
-	}})
+	p, err := PlanRestore(ctx, c, k, &r, arg)
 	if err != nil {
-		return nil
+		return command.Question{}
 	}
-	return volumecheck.Replaced(&before.Object.GetService().Spec, &planned.Objects[0].GetService().Spec)
+	return p.Question()
 }
 
 // noteChanges says what a restore has changed in an object that existed. The word does not suggest that it replaces anything.
@@ -158,10 +153,10 @@ func showRestore(ctx context.Context, env *command.Env, c *client.Client, k *kin
 	return len(diff.Objects) > 0, PrintObjectDiffs(env, diff.Objects, nil)
 }
 
-// sendRestore runs a restore, followed by other operations. It prints the managers' warnings, and returns the object.
+// sendRestore runs a restore, followed by other operations. before is the object, or nil if it was removed.
 func sendRestore(
-	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string, then ...*holdfast.Operation,
-) (*holdfast.Object, error) {
+	ctx context.Context, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string, before kinds.Object, then ...*holdfast.Operation,
+) (*Restoration, error) {
 	operations := append([]*holdfast.Operation{{Op: &holdfast.Operation_Restore{Restore: r}}}, then...)
 	done, err := c.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: operations})
 	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
@@ -170,29 +165,26 @@ func sendRestore(
 	if err != nil {
 		return nil, calling(err, k, r.ID, arg)
 	}
-	Warn(env, done.Warnings)
-	return done.Objects[0], nil
+
+	p := &Restoration{Before: before, Others: done.Warnings}
+	if p.After, err = command.Unwrap(k, done.Objects[0]); err != nil {
+		return nil, err
+	}
+	p.explain(ctx, c, r)
+	return p, nil
 }
 
-func restore(ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string) error {
-	restored, err := sendRestore(ctx, env, c, k, r, arg)
+func restore(
+	ctx context.Context, env *command.Env, c *client.Client, k *kinds.Kind, r *holdfast.Restore, arg string, before kinds.Object,
+) error {
+	done, err := sendRestore(ctx, c, k, r, arg, before)
 	if err != nil {
 		return err
 	}
-	o, err := command.Unwrap(k, restored)
-	if err != nil {
-		return err
-	}
-	if s := restored.GetService(); s != nil {
-		if r.Rollback {
-			NoteRollback(ctx, env, c, s, r.Number)
-		}
-		if !isExplained(r, s) {
-			warnOfFailedVersion(ctx, env, c, s, r.Number)
-		}
-	}
-	if v := restored.GetVolume(); v != nil && v.VolumeInfo == nil {
-		env.Notef("warning: only the settings of the volume %s are restored; its driver creates a new, empty disk", k.Name(o))
+	o := done.After
+	Warn(env, done.Warnings())
+	if s, isService := o.(*api.Service); isService && r.Rollback {
+		NoteRollback(ctx, env, c, s, r.Number)
 	}
 
 	switch {

@@ -171,6 +171,20 @@ func SkippedReleases(stack string, releases []*holdfast.Release, target, rollbac
 	return all
 }
 
+// FailedRelease returns a warning if the release with a number has failed or was never promoted, and otherwise "".
+func FailedRelease(stack string, releases []*holdfast.Release, number uint64) string {
+	for _, r := range releases {
+		switch {
+		case r.Number != number:
+		case r.Failure != "":
+			return fmt.Sprintf("release %d of %s failed when it was deployed: %s", number, stack, r.Failure)
+		case r.NeverPromoted:
+			return fmt.Sprintf("the canaries of release %d of %s were never promoted; all tasks get its specs now", number, stack)
+		}
+	}
+	return ""
+}
+
 // WarnOfSkippedReleases prints the warnings of SkippedReleases.
 func WarnOfSkippedReleases(ctx context.Context, env *command.Env, c *client.Client, stack string, target, rollback uint64) {
 	if target+2 >= rollback { // no release lies between them

@@ -7,7 +7,6 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
 )
 
@@ -26,55 +25,22 @@ func PlanRollback(ctx context.Context, env *command.Env, c *client.Client, r *ho
 	if r.ID, err = findPast(ctx, c, k, []string{arg}); err != nil {
 		return nil, err
 	}
-	found, err := command.FindAs[*api.Service](ctx, c, k, holdfast.Selector{IDs: []string{r.ID}})
+	p, err := PlanRestore(ctx, c, k, r, arg)
 	if err != nil {
 		return nil, err
 	}
-	before := &api.Service{} // the managers refuse the rollback of a removed service
-	if len(found) > 0 {
-		before = found[0]
-	}
-	follows, err := command.FollowsSwarm(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	if follows && r.Number == 0 && len(found) > 0 { // as showRestore does before it asks
-		r.Number = before.Meta.Generation - 1
-	}
-	done, err := sendRestore(ctx, env, c, k, r, arg, &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}})
-	if err != nil {
-		return nil, err
-	}
-	after := done.GetService()
-	number, err := RestoredNumber(ctx, c, r, after)
-	if err != nil {
-		return nil, err
-	}
-	if !isExplained(r, after) {
-		warnOfFailedVersion(ctx, env, c, after, number)
-	}
-	env.Warn(volumecheck.Question(volumecheck.Replaced(&before.Spec, &after.Spec)))
-	return after, PrintRollbackPlan(env, before, after, number)
-}
+	Warn(env, p.Warnings())
+	env.Warn(p.Question())
 
-// RestoredNumber returns the number of the version that a rollback gives a service, or 0 if the history no longer has it.
-func RestoredNumber(ctx context.Context, c *client.Client, r *holdfast.Restore, after *api.Service) (uint64, error) {
-	if r.Number != 0 {
-		return r.Number, nil
-	}
-	versions, err := ServiceVersions(ctx, c, after.ID)
-	for _, v := range versions {
-		if v.Object.GetService().GetMeta().SpecVersion.Index == after.SpecVersion.GetIndex() {
-			return v.Number, nil
-		}
-	}
-	return 0, err
+	before, _ := p.Before.(*api.Service) // the managers refuse the rollback of a removed service
+	after, _ := p.After.(*api.Service)
+	return after, PrintRollbackPlan(env, before, after, p.Number)
 }
 
 // PrintRollbackPlan prints how the spec of a service would change if it returned to the version with a number, which is 0 if it is not
 // known.
 func PrintRollbackPlan(env *command.Env, before, after *api.Service, number uint64) error {
-	fields, err := new(Differ).Fields(&api.Service{Spec: before.Spec}, &api.Service{Spec: after.Spec})
+	fields, err := new(Differ).Fields(&api.Service{Spec: before.GetSpec()}, &api.Service{Spec: after.Spec})
 	if err != nil {
 		return err
 	}

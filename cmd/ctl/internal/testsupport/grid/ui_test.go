@@ -47,11 +47,15 @@ func (p *player) pressRollback() simcluster.Result {
 			return fmt.Errorf("only %s is offered, which would undo a rollback", button)
 		}
 
-		seen, err := find(http.MethodGet, button, nil, `name="seen" value="([^"]*)"`)
+		confirm, err := find(http.MethodGet, button, nil, `method="post" action="([^"]*)"`)
 		if err != nil {
 			return err
 		}
-		_, err = find(http.MethodPost, button, url.Values{"seen": {seen}}, `(<main)`)
+		seen, err := find(http.MethodGet, confirm, nil, `name="seen" value="([^"]*)"`)
+		if err != nil {
+			return err
+		}
+		_, err = find(http.MethodPost, confirm, url.Values{"seen": {seen}}, `(<main)`)
 		return err
 	}))
 }

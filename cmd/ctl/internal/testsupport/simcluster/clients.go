@@ -101,7 +101,13 @@ func (c *Cluster) Docker(method, path string, body, answer any) error {
 
 // Browse runs the web UI while visit uses it. The address of a view is base, followed by the view's name.
 func (c *Cluster) Browse(visit func(browser *http.Client, base string) error) error {
-	managers, err := client.New(client.Options{Endpoints: []string{"unix:///m"}, Dial: c.Manager.Dial})
+	return c.BrowseWith(client.Options{Dial: c.Manager.Dial}, visit)
+}
+
+// BrowseWith is Browse with the options of the web UI's client. Their Dial must lead to the manager.
+func (c *Cluster) BrowseWith(o client.Options, visit func(browser *http.Client, base string) error) error {
+	o.Endpoints = []string{"unix:///m"}
+	managers, err := client.New(o)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,138 +9,144 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/objects/past"
-	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 )
 
-// planRestore plans to give an object an earlier version, or to bring it back.
+// planRestore plans to give an object an earlier version, or to bring it back. Without a version, the managers choose one.
 func planRestore(ctx context.Context, q *request, action string) (*plan, error) {
-	k, version, err := askedVersion(ctx, q, action)
-	if err != nil {
-		return nil, err
-	}
-	then := version.Object.Value()
-	id, name, number := then.GetID(), k.Name(then), decimal(version.Number)
-	p := &plan{Back: address("changes", "kind", k.Noun, "id", id)}
-	unchanged := &holdfast.Precondition{Kind: k.Number, ID: id, Test: &holdfast.Precondition_Exists{Exists: false}}
-	found, err := q.client.Objects().Get(ctx, &holdfast.GetRequest{Kind: k.Number, ID: id})
-	removed := errkind.Is(err, errkind.NotFound)
-	arg := id // another object may have had the name since
-	switch {
-	case removed:
-		action, p.Seen = "restore", "removed"
-		p.Diffs = diffsOf([]*holdfast.ObjectDiff{{Kind: k.Number, Name: name, Action: holdfast.Action_ACTION_CREATE}})
-	case err != nil:
-		return nil, err
-	default:
-		now := found.Object.Value()
-		meta := now.GetMeta()
-		name, arg, p.Seen = k.Name(now), k.Name(now), decimal(meta.SpecVersion.Index)
-		unchanged.Test = &holdfast.Precondition_Version{Version: meta.Version.Index}
-		r := &holdfast.DiffRequest{Kind: k.Number, ID: id, From: meta.Version.Index, To: then.GetMeta().SpecVersion.Index}
-		differences, err := q.client.Diff(ctx, r)
-		if err != nil {
-			return nil, err
-		}
-		past.DropStatus(r, differences)
-		p.Diffs = diffsOf(differences.Objects)
-	}
-	p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
-	if action == "rollback" {
-		p.Title, p.args = fmt.Sprintf("Roll %s back to v%s", name, number), []string{"service", "rollback", arg, "--to", number}
-	}
-	if version.Outcome.GetResult() == api.VersionRecord_FAILED {
-		p.Warning = fmt.Sprintf("Version %s failed when it was last deployed: %s", number, version.Outcome.Reason)
-	} else if version.Outcome.GetNeverPromoted() || version.Outcome.GetAwaitsPromotion() {
-		p.Warning = fmt.Sprintf("The canaries of version %s were never promoted. All tasks will get it.", number)
-	}
-	if s := version.Object.GetService(); s != nil {
-		p.Back = address("service", "name", k.Name(then))
-		if p.AboutData, err = replacedVolumes(ctx, q, s); err != nil {
-			return nil, err
-		}
-	}
-	p.run = func(ctx context.Context) error {
-		r := &holdfast.Restore{Kind: k.Number, ID: id, Number: version.Number, Rollback: action == "rollback"}
-		return q.transact(ctx, []*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
-	}
-	return p, nil
-}
-
-// replacedVolumes describes the volumes of a service that an earlier version of it would replace.
-func replacedVolumes(ctx context.Context, q *request, earlier *api.Service) ([]string, error) {
-	present, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{IDs: []string{earlier.ID}})
-	if len(present) == 0 {
-		return nil, err
-	}
-	return volumecheck.Replaced(&present[0].Spec, &earlier.Spec), err
-}
-
-// planUndoService plans a rollback that names no version, as "ctl service rollback" does. The managers choose its target.
-func planUndoService(ctx context.Context, q *request) (*plan, error) {
-	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "id")
-	if err != nil {
-		return nil, err
-	}
-
-	restore := &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Rollback: true}
-	rollback := &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: restore}}
-	dryRun := &holdfast.Operation{Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}}
-	planned, err := q.client.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{rollback, dryRun}})
-	if err != nil {
-		return nil, err
-	}
-
-	after, next := planned.Objects[0].GetService(), *s
-	next.Spec = after.GetSpec()
-	p, err := editPlan(q, kinds.Service(), s, &next)
-	if err != nil {
-		return nil, err
-	}
-
-	name := s.Spec.Annotations.Name
-	p.Title, p.args = "Roll "+name+" back", []string{"service", "rollback", name}
-	p.Back = address("service", "name", name)
-	p.Caveats = planned.Warnings
-
-	number, err := past.RestoredNumber(ctx, q.client, restore, after)
-	if err != nil {
-		return nil, err
-	}
-	p.Note = "The service returns to the spec from before its update."
-	if number != 0 {
-		p.Note = fmt.Sprintf("The service returns to v%d.", number)
-	}
-	p.Seen += " " + decimal(number) // an outcome can change the target without a new spec
-
-	unchanged := &holdfast.Precondition{Kind: restore.Kind, ID: s.ID, Test: &holdfast.Precondition_Version{Version: s.Meta.Version.Index}}
-	p.run = func(ctx context.Context) error { return q.transact(ctx, []*holdfast.Precondition{unchanged}, rollback) }
-	p.AboutData = volumecheck.Replaced(&s.Spec, &next.Spec)
-	return p, nil
-}
-
-// askedVersion returns the version that the parameters kind, id and version name.
-func askedVersion(ctx context.Context, q *request, action string) (*kinds.Kind, *holdfast.Version, error) {
 	noun := q.form.Get("kind")
 	if action == "rollback" {
 		noun = "service"
 	}
 	k, err := command.KindNamed(noun)
 	if err != nil || !slices.Contains(restorable(), noun) {
-		return nil, nil, errkind.Field("kind", "%q cannot be restored", noun)
+		return nil, errkind.Field("kind", "%q cannot be restored", noun)
 	}
-	id, err := q.required("id")
+	r := &holdfast.Restore{Kind: k.Number, Rollback: action == "rollback"}
+	if r.ID, err = q.required("id"); err != nil {
+		return nil, err
+	}
+	if r.Number, err = q.number("version"); err != nil {
+		return nil, err
+	}
+	return planReturn(ctx, q, k, r)
+}
+
+// planUndoService plans a rollback that names no version, as "ctl service rollback" does.
+func planUndoService(ctx context.Context, q *request) (*plan, error) {
+	s, err := resolve[*api.Service](ctx, q, kinds.Service(), "id")
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	number, err := q.number("version")
+	return planReturn(ctx, q, kinds.Service(), &holdfast.Restore{Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Rollback: true})
+}
+
+// planReturn plans a restore or a rollback with a dry run.
+func planReturn(ctx context.Context, q *request, k *kinds.Kind, r *holdfast.Restore) (*plan, error) {
+	planned, err := past.PlanRestore(ctx, q.client, k, r, r.ID)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	v, err := readVersion(ctx, q, k, id, number)
-	return k, v, err
+	p, err := restoredFields(ctx, q, k, r, planned)
+	if err != nil {
+		return nil, err
+	}
+	p.nameReturn(k, r, planned)
+	p.Seen += " " + decimal(planned.Number) // an outcome can change the target without a new spec
+
+	p.Failure, p.Warnings, p.Questions = planned.Failure, planned.Others, []command.Question{planned.Question()}
+	if q.Follows {
+		p.Questions = append(p.Questions, command.SwarmQuestion())
+	}
+
+	p.Back = address("changes", "kind", k.Noun, "id", r.ID)
+	if s, isService := planned.After.(*api.Service); isService {
+		p.Back = address("service", "name", s.Spec.Annotations.Name)
+		if r.Rollback {
+			p.Warnings = append(p.Warnings, change.EarlierDataWarnings(ctx, q.client, s)...)
+		}
+		p.warnIfStopped(s)
+	}
+
+	unchanged := &holdfast.Precondition{Kind: k.Number, ID: r.ID, Test: &holdfast.Precondition_Exists{Exists: false}}
+	if planned.Before != nil {
+		unchanged.Test = &holdfast.Precondition_Version{Version: planned.Before.GetMeta().Version.Index}
+	}
+	p.run = q.transaction([]*holdfast.Precondition{unchanged}, &holdfast.Operation{Op: &holdfast.Operation_Restore{Restore: r}})
+	return p, nil
+}
+
+// nameReturn sets the title, the note and the command of a restore or a rollback.
+func (p *plan) nameReturn(k *kinds.Kind, r *holdfast.Restore, planned *past.Restoration) {
+	name, arg := k.Name(planned.After), r.ID // another object may have had the name of a removed one since
+	if planned.Before != nil {
+		name = k.Name(planned.Before)
+		arg = name
+	}
+
+	switch number := decimal(r.Number); {
+	case r.Rollback && r.Number != 0:
+		p.Title, p.args = fmt.Sprintf("Roll %s back to v%s", name, number), []string{"service", "rollback", arg, "--to", number}
+	case r.Rollback:
+		p.Title, p.args = "Roll "+name+" back", []string{"service", "rollback", arg}
+		p.Note = "The service returns to the spec from before its update."
+	case r.Number != 0:
+		p.Title, p.args = fmt.Sprintf("Restore %s %s as in v%s", k.Noun, name, number), []string{k.Noun, "restore", arg, "--version", number}
+	default:
+		p.Title, p.args = fmt.Sprintf("Restore %s %s", k.Noun, name), []string{k.Noun, "restore", arg}
+	}
+	if r.Number == 0 && planned.Number != 0 {
+		p.Note = fmt.Sprintf("The %s returns to v%d.", k.Noun, planned.Number)
+	}
+}
+
+// restoredFields returns a plan that shows what a restore changes.
+func restoredFields(ctx context.Context, q *request, k *kinds.Kind, r *holdfast.Restore, planned *past.Restoration) (*plan, error) {
+	before, _ := planned.Before.(*api.Service)
+	after, isService := planned.After.(*api.Service)
+	switch {
+	case planned.Before == nil:
+		added := &holdfast.ObjectDiff{Kind: k.Number, Name: k.Name(planned.After), Action: holdfast.Action_ACTION_CREATE}
+		contents, err := contentsOf(q, after)
+		return &plan{Seen: "removed", Diffs: diffsOf([]*holdfast.ObjectDiff{added}), Contents: contents}, err
+	case isService:
+		next := *before
+		next.Spec = after.Spec
+		return editPlan(q, k, before, &next)
+	}
+
+	// Only the managers can compare the data of secrets.
+	meta := planned.Before.GetMeta()
+	then, err := readVersion(ctx, q, k, r.ID, cmp.Or(r.Number, meta.Generation-1))
+	if err != nil {
+		return nil, err
+	}
+	request := &holdfast.DiffRequest{Kind: k.Number, ID: r.ID, From: meta.Version.Index, To: then.Object.Value().GetMeta().SpecVersion.Index}
+	differences, err := q.client.Diff(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	past.DropStatus(request, differences)
+	return &plan{Seen: decimal(meta.SpecVersion.Index), Diffs: diffsOf(differences.Objects)}, nil
+}
+
+// contentsOf lists the settings of a service, such as its image, variables and mounts. s may be nil.
+func contentsOf(q *request, s *api.Service) ([]past.FieldLine, error) {
+	if s == nil {
+		return nil, nil
+	}
+
+	// With a container on both sides, each of its fields gets a line of its own.
+	blank := &api.Service{Spec: api.ServiceSpec{Annotations: api.Annotations{Name: s.Spec.Annotations.Name}}}
+	blank.Spec.Task.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{}}
+	p, err := editPlan(q, kinds.Service(), blank, &api.Service{Spec: s.Spec})
+	if err != nil || len(p.Diffs) == 0 {
+		return nil, err
+	}
+	return p.Diffs[0].Lines, nil
 }
 
 func readVersion(ctx context.Context, q *request, k *kinds.Kind, id string, number uint64) (*holdfast.Version, error) {

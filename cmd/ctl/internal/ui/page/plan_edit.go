@@ -2,15 +2,19 @@ package page
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/change"
-	"holdfast/cmd/ctl/internal/volumecheck"
+	"holdfast/cmd/ctl/internal/deploy/stopping"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/orchestration/progress"
 )
 
 // editPlan returns the plan that replaces an object.
@@ -43,11 +47,25 @@ func planScale(ctx context.Context, q *request) (*plan, error) {
 	if err := change.Replicas(&next.Spec, replicas); err != nil {
 		return nil, err
 	}
-	p, err := editPlan(q, kinds.Service(), s, next)
-	p.Title, p.Back = fmt.Sprintf("Scale %s to %d", name, replicas), address("service", "name", name)
-	p.args = []string{"service", "scale", name + "=" + decimal(replicas)}
-	p.run = q.updateSpec(next)
-	return p, err
+	p, after, err := planSpec(ctx, q, s, next)
+	if err != nil {
+		return nil, err
+	}
+	p.Title, p.args = fmt.Sprintf("Scale %s to %d", name, replicas), []string{"service", "scale", name + "=" + decimal(replicas)}
+
+	if !progress.IsStopped(s) || replicas == 0 {
+		p.warnIfStopped(after)
+		return p, nil
+	}
+	p.Note, p.Seen = "The service is stopped. This starts it.", p.Seen+" stopped"
+	if stopping.AwaitsStart(after) { // it has that number already
+		p.Diffs = []diff{{Noun: "service", Name: name, Verb: "to be started"}}
+		p.run = func(ctx context.Context) error {
+			_, err := stopping.StartScaled(ctx, q.client, after)
+			return err
+		}
+	}
+	return p, nil
 }
 
 // planForce plans to restart a service or to run a job. Both are an update that changes nothing but a counter.
@@ -67,7 +85,11 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 	default:
 		return nil, errkind.New(errkind.Refused, "is not a job").On("service", name)
 	}
-	p, err := editPlan(q, kinds.Service(), s, next)
+	p, after, err := planSpec(ctx, q, s, next)
+	if err != nil {
+		return nil, err
+	}
+	p.warnIfStopped(after)
 	p.Title, p.Note = "Restart "+name, "A rolling update replaces all tasks, following the service's update settings."
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
@@ -76,18 +98,34 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 			p.Note, p.Seen = "The job is running. That run is stopped, and a new run starts.", p.Seen+" running"
 		}
 	}
-	p.Back, p.args, p.run = address("service", "name", name), []string{"service", "update", "--force", name}, q.updateSpec(next)
-	return p, err
+	p.args = []string{"service", "update", "--force", name}
+	return p, nil
 }
 
-// updateSpec returns the function that stores the spec of an edited service, unless the service has changed since it was read.
-func (q *request) updateSpec(s *api.Service) func(context.Context) error {
-	return func(ctx context.Context) error {
+// planSpec plans to store the spec of an edited service, unless the service has changed since it was read. It also returns the service
+// as it would be. That is the result of a dry run, so the preview refuses what the managers would refuse.
+func planSpec(ctx context.Context, q *request, now, next *api.Service) (*plan, *api.Service, error) {
+	update := &holdfast.Update{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: next}}, SpecOnly: true}
+	planned, err := q.client.Objects().Txn(ctx, &holdfast.TxnRequest{Operations: []*holdfast.Operation{
+		{Op: &holdfast.Operation_Update{Update: update}}, {Op: &holdfast.Operation_DryRun{DryRun: &holdfast.DryRun{}}},
+	}})
+	if e, ok := errors.AsType[*errkind.Error](err); ok { // the user has not written the transaction
+		e.Field = strings.TrimPrefix(strings.TrimPrefix(e.Field, "operations[0].update.object.service"), ".")
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	after := planned.Objects[0].GetService()
+
+	p, err := editPlan(q, kinds.Service(), now, next)
+	p.Warnings, p.Back = change.SpecWarnings(ctx, q.client, &now.Spec, after), address("service", "name", now.Spec.Annotations.Name)
+	p.run = func(ctx context.Context) error {
 		_, err := q.client.Control().UpdateService(ctx, &api.UpdateServiceRequest{
-			ServiceID: s.ID, ServiceVersion: &s.Meta.Version, Spec: &s.Spec,
+			ServiceID: next.ID, ServiceVersion: &next.Meta.Version, Spec: &next.Spec,
 		})
 		return err
 	}
+	return p, after, err
 }
 
 func planPause(ctx context.Context, q *request, action string) (*plan, error) {
@@ -109,10 +147,9 @@ func planPause(ctx context.Context, q *request, action string) (*plan, error) {
 	p, err := editPlan(q, kinds.Service(), s, next)
 	p.Title, p.Note, p.Back, p.args = title+name, note, address("service", "name", name), []string{"service", action, name}
 	p.Seen += " " + s.UpdateStatus.State.String()
-	p.run = func(ctx context.Context) error {
-		update := &holdfast.Update{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: next}}}
-		return q.transact(ctx, nil, &holdfast.Operation{Op: &holdfast.Operation_Update{Update: update}})
-	}
+	p.warnIfStopped(s)
+	update := &holdfast.Update{Object: &holdfast.Object{Target: &holdfast.Object_Service{Service: next}}}
+	p.run = q.transaction(nil, &holdfast.Operation{Op: &holdfast.Operation_Update{Update: update}})
 	return p, err
 }
 
@@ -124,23 +161,25 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 	next := n.Copy()
 	title, note := "Activate ", "New tasks can be scheduled on the node again. Running tasks stay where they are."
 	next.Spec.Availability = api.NodeSpec_ACTIVE
+
+	var planned change.DrainPlan
 	if action == "drain" {
-		title, note = "Drain ", "The node's tasks move to other nodes. A task that cannot be placed elsewhere keeps running on this node."
+		if planned, err = change.PlanDrain(ctx, q.client, []*api.Node{n}, &api.Drain{}); err != nil {
+			return nil, err
+		}
+		title, note = "Drain ", "Each task that can run elsewhere moves there. A task that finds no room keeps running on this node."
 		next.Spec.Availability = api.NodeSpec_DRAIN
+		change.SetDrain(&next.Spec, planned.Drain)
 	}
-	p, err := editPlan(q, kinds.Node(), n, next)
-	if action == "drain" && err == nil {
-		p.AboutData, err = volumecheck.BoundTo(ctx, q.client, n)
+
+	shown := next.Copy()
+	if n.Spec.Drain == nil && !planned.Drain.GetStopBoundTasks() { // the settings of a plain drain are empty
+		shown.Spec.Drain = nil
 	}
-	if action == "drain" && next.Spec.Drain == nil {
-		next.Spec.Drain = &api.Drain{}
-	}
+	p, err := editPlan(q, kinds.Node(), n, shown)
 	p.Title, p.Note, p.Back = title+nodeName(n), note, address("node", "id", n.ID)
+	p.Warnings, p.Questions = planned.Warnings, []command.Question{planned.Question}
 	p.args = []string{"node", action, n.ID} // hostnames need not be unique
-	if len(p.AboutData) > 0 {
-		next.Spec.Drain.StopBoundTasks, p.args = true, append(p.args, "--yes="+volumecheck.AskStop)
-		p.Note += " The tasks that cannot leave their data are stopped until the node is active again."
-	}
 	p.run = func(ctx context.Context) error {
 		_, err := q.client.Control().UpdateNode(ctx, &api.UpdateNodeRequest{NodeID: n.ID, NodeVersion: &n.Meta.Version, Spec: &next.Spec})
 		return err
@@ -148,7 +187,10 @@ func planAvailability(ctx context.Context, q *request, action string) (*plan, er
 	return p, err
 }
 
-func (q *request) transact(ctx context.Context, conditions []*holdfast.Precondition, o *holdfast.Operation) error {
-	_, err := q.client.Objects().Txn(ctx, &holdfast.TxnRequest{Preconditions: conditions, Operations: []*holdfast.Operation{o}})
-	return err
+// transaction returns the function that runs an operation.
+func (q *request) transaction(conditions []*holdfast.Precondition, o *holdfast.Operation) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := q.client.Objects().Txn(ctx, &holdfast.TxnRequest{Preconditions: conditions, Operations: []*holdfast.Operation{o}})
+		return err
+	}
 }

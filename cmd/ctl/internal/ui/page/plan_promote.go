@@ -47,6 +47,7 @@ func planPromotion(ctx context.Context, q *request, noun, name string, held []*a
 			return nil, err
 		}
 		p.Diffs = append(p.Diffs, spreading.Diffs...)
+		p.warnIfStopped(s)
 		p.Seen += s.ID + ":" + spreading.Seen + " "
 	}
 	return p, nil

@@ -7,8 +7,9 @@ import (
 	"strings"
 
 	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/deploy/change"
 	"holdfast/cmd/ctl/internal/objects/past"
-	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/errkind"
 )
 
@@ -27,13 +28,7 @@ func planRelease(ctx context.Context, q *request) (*plan, error) {
 		return nil, err
 	}
 	p.Title, p.args = fmt.Sprintf("Roll %s back to release %d", name, number), []string{"stack", "rollback", name, "--to", decimal(number)}
-	for _, r := range releases {
-		if r.Number == number && r.Failure != "" {
-			p.Warning = fmt.Sprintf("Release %d failed when it was deployed: %s", number, r.Failure)
-		} else if r.Number == number && r.NeverPromoted {
-			p.Warning = fmt.Sprintf("The canaries of release %d were never promoted. All tasks will get its specs.", number)
-		}
-	}
+	p.Failure = past.FailedRelease(name, releases, number)
 	return p, nil
 }
 
@@ -105,7 +100,7 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	if n := len(releases); n > 0 && releases[n-1].Status != uninstalled {
 		expect.ExpectRelease = releases[n-1].Number
 	}
-	r.Expect = expect
+	r.Expect, r.ExpectIgnoresRecorded = expect, true // as in ctl, so that both take back what docker has just deployed
 	dryRun := r
 	dryRun.DryRun = true
 	planned, err := q.client.Stacks().Rollback(ctx, &dryRun)
@@ -124,11 +119,18 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	p.Seen = fmt.Sprintf("%d %x", expect.ExpectRelease, sha256.Sum256(fmt.Appendf(nil, "%q", p.Diffs)))
 	if r.Number == 0 {
 		p.Note = fmt.Sprintf("The stack returns to release %d. %s", planned.RollbackOf, p.Note)
-		p.Caveats = past.SkippedReleases(r.Name, releases, planned.RollbackOf, planned.Release)
+		p.Warnings = past.SkippedReleases(r.Name, releases, planned.RollbackOf, planned.Release)
 	}
 	if kept := past.KeptFields(planned.Kept); len(kept) > 0 {
 		p.Note += " The result differs from that release in these fields: " + strings.Join(kept, "; ") + "."
 	}
-	p.AboutData, err = volumecheck.InRollback(ctx, q.client, r.Name, r.Number, planned)
+
+	if note := change.StoppedNote(r.Name, planned, true); note != "" {
+		p.Warnings = append(p.Warnings, note)
+	}
+	p.Questions, err = change.RollbackQuestions(ctx, q.client, r.Name, r.Number, planned)
+	if q.Follows {
+		p.Questions = append(p.Questions, command.SwarmQuestion())
+	}
 	return p, err
 }

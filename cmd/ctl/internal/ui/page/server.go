@@ -49,6 +49,7 @@ type Server struct {
 	differ    fielddiff.Differ
 	changes   changes
 	drifts    driftSurvey
+	attempts  attempts
 	usage     *inquiries[diagnosis.Usage]
 	findings  *inquiries[[]diagnosis.Finding]
 }

@@ -187,7 +187,7 @@ func timelineEntry(q *request, v *holdfast.Version, present map[objectKey]kinds.
 	switch updated := now != nil && v.Action == holdfast.Action_ACTION_UPDATE && len(v.Fields) > 0; {
 	case !q.mayGoBack() || !slices.Contains(restorable(), k.Noun):
 	case now == nil && v.Action == holdfast.Action_ACTION_REMOVE:
-		e.Action = restore("Restore…", v.Number)
+		e.Action = restore("Restore…", 0) // the managers choose the version
 	case updated && k.Noun == "service":
 		e.Action = new(rollbackLink(id, v.Number-1))
 	case updated:
