@@ -55,7 +55,7 @@ func (p *player) pressRollback() simcluster.Result {
 		if err != nil {
 			return err
 		}
-		_, err = find(http.MethodPost, confirm, url.Values{"seen": {seen}}, `(<main)`)
+		_, err = find(http.MethodPost, confirm, url.Values{"seen": {seen}, "yes": {"stop-job"}}, `(<main)`)
 		return err
 	}))
 }

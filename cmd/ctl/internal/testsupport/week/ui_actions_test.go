@@ -352,15 +352,15 @@ func TestConfirmationsAtTheSameMomentActOnce(t *testing.T) {
 	})
 }
 
-// deafConn loses what the manager sends while isDeaf is set.
+// deafConn loses what the manager sends while isDeaf reports true.
 type deafConn struct {
 	net.Conn
-	isDeaf *atomic.Bool
+	isDeaf func() bool
 }
 
 func (c deafConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if c.isDeaf.Load() {
+	if c.isDeaf() {
 		c.Close()
 		return 0, io.EOF
 	}
@@ -370,26 +370,22 @@ func (c deafConn) Read(p []byte) (int, error) {
 func TestActionWhoseAnswerIsLostActsOnce(t *testing.T) {
 	sweep(t, "", []string{""}, func(w *world, _ string) {
 		w.must("service create --name web app:1-good")
+		time.Sleep(10 * time.Minute) // until the managers write nothing more by themselves
 
-		var isDeaf, hasFailed atomic.Bool
-		lossy := client.Options{
-			Dial: func(ctx context.Context, endpoint string) (net.Conn, error) {
-				conn, err := w.Manager.Dial(ctx, endpoint)
-				return deafConn{conn, &isDeaf}, err
-			},
-			OnWrite: func(_, method, _ string) {
-				if strings.HasSuffix(method, "/UpdateService") && !hasFailed.Swap(true) {
-					isDeaf.Store(true)
-				}
-			},
-		}
+		var isRepaired atomic.Bool
+		before := w.Manager.Revision()
+		isDeaf := func() bool { return !isRepaired.Load() && w.Manager.Revision() > before }
+		lossy := client.Options{Dial: func(ctx context.Context, endpoint string) (net.Conn, error) {
+			conn, err := w.Manager.Dial(ctx, endpoint)
+			return deafConn{conn, isDeaf}, err
+		}}
 		w.inTab(lossy, func(b tab) {
 			preview := b.get("do?action=restart&id=web")
 			b.want(b.confirm(preview), http.StatusServiceUnavailable, "not known whether this was done")
 			w.wantVersions(2)
 
+			isRepaired.Store(true)
 			w.Manager.Elect()
-			isDeaf.Store(false)
 			time.Sleep(time.Minute)
 			again := b.get(preview.address)
 			b.want(again, http.StatusOK, "Send it again")
