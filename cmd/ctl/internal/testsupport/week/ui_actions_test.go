@@ -218,7 +218,8 @@ func pageActions() map[string]pageAction {
 			nil,
 		},
 		"drain without room": {
-			list{"service create --name web --replicas 3 --replicas-max-per-node 1 app:1-good"}, "drain&id=n1", list{"room for only 2 of its 3"}, nil,
+			list{"service create --name web --replicas 3 --replicas-max-per-node 1 app:1-good"}, "drain&id=n1",
+			list{"room for only 2 of its 3"}, nil,
 		},
 		"drain with data": {
 			list{"node drain n2 n3", withData}, "drain&id=n1", list{"task web.1 cannot leave node n1", "!stuck"}, list{"stop-tasks"},
@@ -361,7 +362,7 @@ type deafConn struct {
 func (c deafConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if c.isDeaf() {
-		c.Close()
+		_ = c.Close() // the reader gets an error in any case
 		return 0, io.EOF
 	}
 	return n, err
