@@ -273,7 +273,9 @@ func (w *world) outcomeOfAction() string {
 	for id := range strings.FieldsSeq(w.must("service ls -q")) {
 		state += fmt.Sprintln(w.versionsOf(id), "versions")
 	}
-	return state
+
+	// How many tasks of a crashing program run depends on the moment.
+	return regexp.MustCompile(crashes+`/\d+`).ReplaceAllString(state, crashes+"/some")
 }
 
 // versionsOf counts the rows of a service's history.
