@@ -67,7 +67,8 @@ func TestStoppedDatabase(t *testing.T) {
 	s.wantFiles(0, "data")
 
 	// Only the engine knows this volume.
-	image, err := s.engines[0].shell(`tar -c -C ` + testcluster.Binaries(t) + ` app | docker import -c 'ENTRYPOINT ["/app"]' -c 'VOLUME /lib' -`)
+	const load = `docker import -c 'ENTRYPOINT ["/app"]' -c 'VOLUME /lib' -`
+	image, err := s.engines[0].shell(`tar -c -C ` + testcluster.Binaries(t) + ` app | ` + load)
 	if err != nil {
 		t.Fatal(err)
 	}

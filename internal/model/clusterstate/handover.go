@@ -17,7 +17,8 @@ const HandBackQuestion = "Hand the cluster back to Docker?"
 const AbortQuestion = "Abort the hand-back and keep using Holdfast?"
 
 // AcceptUsage describes the flag --accept.
-const AcceptUsage = "continue even though the service with this `NAME` is stopped, or has held canaries or secrets as variables; can be repeated"
+const AcceptUsage = "continue even though the service with this `NAME` is stopped, or has held canaries or secrets as variables; " +
+	"can be repeated"
 
 // HandBackState describes a state of a hand-back, as holdfast.StatusResponse names it.
 func HandBackState(state string) string {

@@ -89,8 +89,8 @@ func draw(seed uint64) (s setting, steps []step) {
 	s.startFirst = choose(all, false, false, true)
 	s.onePerNode = s.kind == replicated && !s.startFirst && choose(all, false, false, true)
 	s.othersAction = choose(all, "pause", "pause", "continue")
-	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale stop wait lose drain elect outage" +
-		" halt"
+	menu := "deploy deploy deploy deploy again promote rollback rollback rollback advice advice rotate scale stop wait lose drain" +
+		" elect outage halt"
 	if s.kind == scheduled {
 		menu = "schedule schedule schedule wait wait clock clock lose elect outage halt"
 	}

@@ -190,7 +190,8 @@ func TestDockerSeesAStop(t *testing.T) {
 			t.Fatal(err)
 		}
 		shown := fmt.Sprint(s, tasks)
-		if s.Spec.Labels[kinds.StoppedLabel] != "true" || strings.Count(shown, "the service is stopped") != 3 || strings.Contains(shown, "running") {
+		isLabelled := s.Spec.Labels[kinds.StoppedLabel] == "true"
+		if !isLabelled || strings.Count(shown, "the service is stopped") != 3 || strings.Contains(shown, "running") {
 			t.Errorf("docker sees %s", shown)
 		}
 	})
@@ -218,7 +219,8 @@ func TestStopAndStartFollowTheDependencies(t *testing.T) {
 
 		w.must("stack stop shop")
 		for _, pair := range [][2]string{{"app", "cache"}, {"cache", "data"}, {"report", "data"}} {
-			if first, second := last(pair[0]), last(pair[1]); second.State != api.TaskState_SHUTDOWN || second.Ended.Sub(first.Ended) < sluggishStop {
+			first, second := last(pair[0]), last(pair[1])
+			if second.State != api.TaskState_SHUTDOWN || second.Ended.Sub(first.Ended) < sluggishStop {
 				t.Errorf("%s was told to stop before %s had ended", pair[1], pair[0])
 			}
 		}
