@@ -215,6 +215,7 @@ func (h history) describe(ctx context.Context, v version) (*holdfast.Version, er
 	described := &holdfast.Version{
 		Revision: r.Revision, Action: actionOf(c.Old, c.New), Object: query.Public(c.Object()),
 		At: store.Timestamp(r.At), Actor: r.Request.Caller, Message: r.Request.Message, Number: h.number(c.Object()),
+		Step: stepOf(r.Request, c),
 	}
 	if h.fields && described.Action == holdfast.Action_ACTION_UPDATE {
 		var err error

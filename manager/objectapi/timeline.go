@@ -27,6 +27,14 @@ func (p place) compare(q place) int {
 	return cmp.Or(cmp.Compare(q.revision, p.revision), cmp.Compare(p.kind, q.kind), cmp.Compare(p.id, q.id))
 }
 
+// event is a change in a timeline.
+type event struct {
+	place
+	spec *store.SpecChange // nil for a step
+}
+
+func compareEvents(a, b event) int { return a.compare(b.place) }
+
 // timeline answers a History with the field timeline.
 func (s *Server) timeline(ctx context.Context, r *holdfast.HistoryRequest) (*holdfast.HistoryResponse, error) {
 	tables, err := timelineTables(r)
@@ -51,17 +59,44 @@ func (s *Server) timeline(ctx context.Context, r *holdfast.HistoryRequest) (*hol
 	if err != nil {
 		return nil, err
 	}
-	var all []store.SpecChange
+	var all []event
 	for _, t := range tables {
 		for c := range log.SpecChanges(t, r.ID) {
 			isOnPage := r.Continue == "" || placeOf(c).compare(after) > 0
 			if isOnPage && selects(r.Timeline, c) && (who.SeesAll() || who.Sees(c.Version().Object)) {
-				all = append(all, c)
+				all = append(all, event{placeOf(c), &c})
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b store.SpecChange) int { return placeOf(a).compare(placeOf(b)) })
+	slices.SortFunc(all, compareEvents)
+
+	hasUpdates := r.Timeline.Action == holdfast.Action_ACTION_UNSPECIFIED || r.Timeline.Action == holdfast.Action_ACTION_UPDATE
+	if r.Timeline.Steps && hasUpdates && slices.Contains(tables, store.Services.AnyTable) {
+		all = withSteps(log, r, all, after)
+	}
 	return s.timelinePage(ctx, log, r, all)
+}
+
+// withSteps adds the steps to the sorted events that follow a place. It reads only the part of the log that the next page can cover.
+func withSteps(log store.Log, r *holdfast.HistoryRequest, all []event, after place) []event {
+	begin, end := log.Floor(), log.Revision()
+	if r.Continue != "" {
+		end = after.revision
+	}
+	if limit := pageLimit(r.Limit, maxPage); len(all) > limit {
+		begin = max(begin, all[limit].revision-1)
+	}
+	if begin >= end {
+		return all
+	}
+
+	for _, p := range stepsBetween(log, r, begin, end) {
+		if r.Continue == "" || p.compare(after) > 0 {
+			all = append(all, event{place: p})
+		}
+	}
+	slices.SortFunc(all, compareEvents)
+	return all
 }
 
 // timelineTables returns the kinds that a timeline covers. Those that only the managers write are left out.
@@ -87,13 +122,26 @@ func selects(t *holdfast.Timeline, c store.SpecChange) bool {
 	if t.Actor == "" && t.Text == "" {
 		return true
 	}
-	has := func(text, part string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(part)) }
 	actor, message := c.By()
-	return has(actor, t.Actor) && (has(message, t.Text) || has(c.Name(), t.Text))
+	return hasTexts(t, actor, message, c.Name())
+}
+
+func hasTexts(t *holdfast.Timeline, actor, message, name string) bool {
+	has := func(text, part string) bool { return strings.Contains(strings.ToLower(text), strings.ToLower(part)) }
+	return has(actor, t.Actor) && (has(message, t.Text) || has(name, t.Text))
+}
+
+func (s *Server) describeEvent(ctx context.Context, log store.Log, e event, fields bool) (*holdfast.Version, error) {
+	if e.spec == nil {
+		h := history{server: s, kind: store.Services.AnyTable, log: log, floor: log.Floor()}
+		return h.describe(ctx, version{revision: e.revision, id: e.id})
+	}
+	h := history{server: s, kind: e.spec.Table, log: log, fields: fields}
+	return h.describeSpec(ctx, version{revision: e.revision, id: e.id, spec: new(e.spec.Version())})
 }
 
 func (s *Server) timelinePage(
-	ctx context.Context, log store.Log, r *holdfast.HistoryRequest, all []store.SpecChange,
+	ctx context.Context, log store.Log, r *holdfast.HistoryRequest, all []event,
 ) (*holdfast.HistoryResponse, error) {
 	resp := &holdfast.HistoryResponse{Revision: log.Revision(), Floor: log.Floor()}
 	bytes := 0
@@ -101,17 +149,16 @@ func (s *Server) timelinePage(
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		h := history{server: s, kind: c.Table, log: log, fields: r.Fields}
-		described, err := h.describeSpec(ctx, version{revision: c.Revision, id: c.ID, spec: new(c.Version())})
+		described, err := s.describeEvent(ctx, log, c, r.Fields)
 		if err != nil {
 			return nil, err
 		}
 		if config := described.Object.GetConfig(); config != nil && r.Fields && described.Action != holdfast.Action_ACTION_REMOVE {
-			described.Fields = append(described.Fields, replacedData(ctx, log, config, c.Revision-1)...)
+			described.Fields = append(described.Fields, replacedData(ctx, log, config, c.revision-1)...)
 		}
 		bytes += described.Size()
 		if i == pageLimit(r.Limit, maxPage) || i > 0 && bytes > s.pageBytes {
-			last := placeOf(all[i-1])
+			last := all[i-1]
 			resp.Continue = encodeToken(tokenTimeline, last.id, last.revision, last.kind)
 			break
 		}

@@ -184,6 +184,19 @@ func (l Log) Of(kind holdfast.Kind, id string) iter.Seq2[Revision, state.Change]
 	}
 }
 
+// Requested yields the revisions after one, up to and including another, that changed objects of a table, oldest first. It decodes only
+// those whose request is wanted.
+func (l Log) Requested(t *AnyTable, after, upTo uint64, isWanted func(state.Request) bool) iter.Seq[Revision] {
+	isOfTable := func(c changelog.Change) bool { return c.Table == t.objects }
+	return func(yield func(Revision) bool) {
+		for e := range l.root.log.Forward(after, min(upTo, l.revision), changelog.ChangingKinds(changelog.KindsOf(t.Kind()))) {
+			if slices.ContainsFunc(e.Changes, isOfTable) && isWanted(e.Request()) && !yield(revisionOf(e)) {
+				return
+			}
+		}
+	}
+}
+
 // Replaced yields the versions of a kind's objects that were changed or removed after a revision, newest first, each with the
 // revision that did it.
 func (l Log) Replaced(kind holdfast.Kind, after uint64) iter.Seq2[uint64, state.Object] {
