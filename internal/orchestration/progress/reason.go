@@ -92,7 +92,7 @@ func causeOf(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*a
 	if IsPaused(s.UpdateStatus) && t.SlotState.GetWait() == api.SlotState_PREDECESSOR && slices.ContainsFunc(older, task.Live) {
 		return inState(t.Status.State).waiting("for the update to continue, before the previous task is stopped")
 	}
-	return whyNotStarted(t, older, nodes)
+	return whyNotStarted(s, t, older, nodes)
 }
 
 // whyLost describes a task whose node is down.
@@ -104,7 +104,7 @@ func whyLost(s *api.Service, t *api.Task, nodes map[string]*api.Node) cause {
 	case localdata.Waits(t):
 		return c.because(t.Status.Err)
 	case waitsForNode(s, t):
-		return awaits(c, node, nodes)
+		return awaits(c, isBound(s, t), node, nodes)
 	}
 	c.rest = fmt.Sprintf(", but node %s is down", kinds.Node().Name(node))
 	return c
@@ -147,7 +147,7 @@ func EarlyExit(t *api.Task) string {
 }
 
 // whyNotStarted returns what a task waits for.
-func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) cause {
+func whyNotStarted(s *api.Service, t *api.Task, older []*api.Task, nodes map[string]*api.Node) cause {
 	c := inState(t.Status.State)
 	switch waitOf(t, older, nodes) {
 	case api.SlotState_RESTART_DELAY:
@@ -161,7 +161,7 @@ func whyNotStarted(t *api.Task, older []*api.Task, nodes map[string]*api.Node) c
 	case api.SlotState_NODE_DOWN:
 		for _, o := range older {
 			if task.Lost(o, nodes[o.NodeID]) {
-				return awaits(c, nodes[o.NodeID], nodes)
+				return awaits(c, isBound(s, o), nodes[o.NodeID], nodes)
 			}
 		}
 		return c.because(cmp.Or(t.Status.Err, "waiting for a node that is down, where an earlier task may still run; see: ctl node ls"))
@@ -225,9 +225,21 @@ func waitsForNode(s *api.Service, t *api.Task) bool {
 	return task.Wanted(t) && (t.SlotState.GetWait() == api.SlotState_NODE_DOWN || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t))
 }
 
-// awaits adds that tasks wait for a node. The command names the node by its ID if another one has the same hostname.
-func awaits(c cause, n *api.Node, nodes map[string]*api.Node) cause {
+// isBound reports whether the slot of a task waits for the task's node, however long that is down.
+func isBound(s *api.Service, t *api.Task) bool {
+	isGlobal := s.Spec.GetGlobal() != nil || s.Spec.GetGlobalJob() != nil
+	return isGlobal || s.Spec.NodeLoss.GetWait() || task.RunsOnce(t) || localdata.Binds(&s.Spec, &t.Spec)
+}
+
+// awaits adds that tasks wait for a node. Only a wait without an end calls for the node's removal. That command names the node by its ID
+// if another one has the same hostname.
+func awaits(c cause, isEndless bool, n *api.Node, nodes map[string]*api.Node) cause {
 	name := kinds.Node().Name(n)
+	c = c.waiting("for node " + name + ", which is down")
+	if !isEndless {
+		return c.then("It moves to another node unless that one returns in time", "They move to other nodes unless that one returns in time")
+	}
+
 	argument := name
 	for _, other := range nodes {
 		if other.ID != n.ID && kinds.Node().Name(other) == name {
@@ -236,7 +248,7 @@ func awaits(c cause, n *api.Node, nodes map[string]*api.Node) cause {
 	}
 
 	wayOut := "If the node is gone for good: ctl node rm --force " + argument
-	return c.waiting("for node "+name+", which is down").then(wayOut, wayOut)
+	return c.then(wayOut, wayOut)
 }
 
 // whyFinal returns how a task has ended, and why it gets no successor.
@@ -258,6 +270,10 @@ func whyFinal(t *api.Task) cause {
 // asReported returns the state of a task, with its error or its message.
 func asReported(t *api.Task) cause {
 	c, state := inState(t.Status.State), display.Word(t.Status.State)
+
+	if t.Status.State == api.TaskState_READY && t.Status.Message == "prepared" && t.Status.Err == "" { // it is what "ready" means
+		return c
+	}
 
 	// A message often only repeats the state, as in "preparing" or "assigned to worker1".
 	if more, repeats := strings.CutPrefix(t.Status.Message, state); repeats && t.Status.Err == "" {

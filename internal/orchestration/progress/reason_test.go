@@ -62,6 +62,37 @@ func TestReasons(t *testing.T) {
 	}
 }
 
+func TestRemovalOfANodeIsAdvisedOnlyForAnEndlessWait(t *testing.T) {
+	nodeDown := &api.SlotState{Wait: api.SlotState_NODE_DOWN}
+	for name, c := range map[string]struct {
+		spec      api.ServiceSpec
+		isAdvised bool
+	}{
+		"the default delay": {},
+		"a longer delay":    {spec: api.ServiceSpec{NodeLoss: &api.NodeLoss{Delay: &types.Duration{Seconds: 60}}}},
+		"no replacement":    {api.ServiceSpec{NodeLoss: &api.NodeLoss{Wait: true}}, true},
+		"a global service":  {api.ServiceSpec{Mode: &api.ServiceSpec_Global{Global: &api.GlobalService{}}}, true},
+	} {
+		for _, tasks := range [][]*api.Task{
+			{parse("1 RUNNING RUNNING down", nodeDown)},
+			{parse("1 READY READY up", nodeDown), parse("1 SHUTDOWN RUNNING down", nil)},
+		} {
+			got := Reasons(&api.Service{Spec: c.spec}, tasks, testNodes())[0]
+			if strings.Contains(got, "node rm") != c.isAdvised || strings.Contains(got, "moves to another node") == c.isAdvised {
+				t.Errorf("%s: got %q", name, got)
+			}
+		}
+	}
+}
+
+func TestReasonOfAPreparedTask(t *testing.T) {
+	prepared := parse("1 RUNNING READY up", nil)
+	prepared.Status.Message = "prepared"
+	if got := Reason(&api.Service{}, prepared, nil, testNodes()); got != "1 task is ready." {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestManyReasons(t *testing.T) {
 	var tasks []*api.Task
 	for i := range maxReasons + 5 {
