@@ -164,6 +164,8 @@ func (t *trial) judge() finding {
 			awaitsStart = true
 		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
+		case t.isUndone(s) && s.PreviousSpecAborted && t.cause(s) == "":
+			why = verdict.CanariesAborted
 		case t.isUndone(s):
 			why = t.undone(s)
 		case s.UpdateStatus.GetProgress().GetStalled():

@@ -79,6 +79,9 @@ func hasFailed(r *holdfast.Release) bool { return r.GetFailure() != "" }
 
 // releaseStatus returns the status of a release, and says if its canaries were never promoted.
 func releaseStatus(r *holdfast.Release) string {
+	if verdict.HasOnlyAborts(r) {
+		return "aborted"
+	}
 	if promotion := verdict.Promotion(r.NeverPromoted, r.Aborted); promotion != "" {
 		return r.Status + " (" + promotion + ")"
 	}

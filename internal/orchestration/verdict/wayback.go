@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
@@ -288,6 +289,15 @@ func sharesItsFault(unfit *holdfast.Version, spec *api.ServiceSpec) bool {
 		other.Task.ForceUpdate = spec.Task.ForceUpdate
 	}
 	return servicespec.SameTasksAndPorts(&other, spec)
+}
+
+// CanariesAborted is why a release has not succeeded after a user has aborted the sound canaries of one of its services.
+const CanariesAborted = "its canaries were aborted"
+
+// HasOnlyAborts reports whether nothing else is wrong with a release that has the status "failed". People are told that it was aborted.
+func HasOnlyAborts(r *holdfast.Release) bool {
+	isFault := func(part string) bool { return !strings.HasSuffix(part, ": "+CanariesAborted) }
+	return !slices.ContainsFunc(strings.Split(r.GetFailure(), "; "), isFault)
 }
 
 // Promotion returns the words for a version or a release that was never promoted, or "".
