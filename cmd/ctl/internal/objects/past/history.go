@@ -53,6 +53,7 @@ func NewHistory(env *command.Env, k *kinds.Kind) *cobra.Command {
 		long += "\nThe table shows spec changes. The JSON output and the revisions that -q prints also include status changes."
 	}
 	if k.Number == holdfast.Kind_KIND_SERVICE {
+		long += "\nThe table also shows who paused, resumed, promoted, stopped, started or rebalanced it, until that is compacted."
 		long += "\n\n" + outcomesHelp
 	}
 	if k.Number == holdfast.Kind_KIND_NODE {
@@ -129,6 +130,8 @@ func (o *historyOptions) shown(env *command.Env, k *kinds.Kind) func(*holdfast.V
 			return true
 		case o.status:
 			return !onlyBookkeeping(v.Fields)
+		case v.Step != "":
+			v.Fields, v.Outcome = nil, nil // the row of the version has the outcome
 		case OnlyStatus(k, v.Fields):
 			return false
 		case showsTaskStates(env, k):
@@ -162,11 +165,24 @@ func versions(
 	return found, nil
 }
 
+// Deleted is the verb for the deletion of a resource that has to wait for its finalizers or its children.
+const Deleted = "deleted"
+
+// Verb says what a change has done to its object. It needs the changed fields.
+func Verb(v *holdfast.Version) string {
+	beginsDeletion := func(f holdfast.FieldDiff) bool { return isBelow(f.Path, "deletedAt") }
+	if v.Object.GetResource() != nil && slices.ContainsFunc(v.Fields, beginsDeletion) {
+		return Deleted
+	}
+	return cmp.Or(v.Step, command.ActionWord(v.Action))
+}
+
 // version is one version of an object, as -o json prints it.
 type version struct {
 	Revision  uint64          `json:"revision,string"`
 	Number    uint64          `json:"version,string,omitempty"`
 	Action    string          `json:"action"`
+	Step      string          `json:"step,omitempty"`
 	At        string          `json:"at,omitempty"`
 	Actor     string          `json:"actor,omitempty"`
 	Message   string          `json:"message,omitempty"`
@@ -175,7 +191,7 @@ type version struct {
 	Fields    []field         `json:"fields,omitempty"`
 	Object    json.RawMessage `json:"object"`
 
-	id string
+	id, verb string
 }
 
 func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) error {
@@ -190,6 +206,7 @@ func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) er
 		all[i] = version{
 			Revision: v.Revision, Number: v.Number, Action: command.ActionWord(v.Action), At: display.Time(v.At), Actor: v.Actor,
 			Message: v.Message, Compacted: v.Compacted, Outcome: outcomeOf(v), Fields: fields(v.Fields), id: o.GetID(),
+			Step: v.Step, verb: Verb(v),
 		}
 		if all[i].Object, err = p.Encode(o); err != nil {
 			return err
@@ -235,7 +252,7 @@ func historyView(k *kinds.Kind, several bool) cli.View[version] {
 		Columns: append(columns,
 			cli.Column[version]{Title: "WHEN", Value: func(v version) string { return v.At }},
 			cli.Column[version]{Title: "WHO", Value: func(v version) string { return v.Actor }},
-			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.Action }, Fit: cli.Fit{Where: cli.InFull}},
+			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.verb }, Fit: cli.Fit{Where: cli.InFull}},
 			cli.Column[version]{Title: "CHANGED", Value: changedFields, Brief: actionOrFields},
 			cli.Column[version]{Title: "MESSAGE", Value: func(v version) string { return v.Message }},
 		),
@@ -244,8 +261,8 @@ func historyView(k *kinds.Kind, several bool) cli.View[version] {
 
 // actionOrFields is changedFields for a table without the column ACTION.
 func actionOrFields(v version) string {
-	if v.Action != command.ActionWord(holdfast.Action_ACTION_UPDATE) {
-		return "(" + v.Action + ")"
+	if v.verb != command.ActionWord(holdfast.Action_ACTION_UPDATE) {
+		return "(" + v.verb + ")"
 	}
 
 	// The old secret or config of a rotation gets another name, and an index with its former one.

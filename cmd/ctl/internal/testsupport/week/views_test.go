@@ -26,7 +26,8 @@ func (w *world) checkViews(name string) {
 		w.t.Fatal(err)
 	}
 	why, labels := w.ctl("service why "+name, "").output, `\{[^}]*service="`+name+`"`
-	history := strings.TrimSpace(w.ctl("service history "+name, "").output)
+	steps := regexp.MustCompile(`(?m)^\d+ +\d+ +\S+ +\S+ +(paused|resumed|promoted|stopped|started|rebalanced)\b.*\n`) // they are no versions
+	history := strings.TrimSpace(steps.ReplaceAllString(w.ctl("service history "+name, "").output, ""))
 	row := find(w.page("services"), `(?s)(<tr[^\n]*(?:[^<]|<[^t]|<t[^r])*?>`+name+`</a>.*?</tr>)`)
 	counts := map[string]string{
 		"ls":      find(w.ctl("service ls", "").output, `(?m)\b`+name+` .* (\d+)/\d+`),
