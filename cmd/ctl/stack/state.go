@@ -22,8 +22,6 @@ import (
 // namedServices is how many services in the same state a row names.
 const namedServices = 3
 
-const partlyStopped servicestate.State = "partly stopped"
-
 type stackColumn = cli.Column[*holdfast.Stack]
 
 // withStates adds the present states of the stacks to their columns. The list is of use even if the services cannot be read.
@@ -37,7 +35,7 @@ func withStates(ctx context.Context, env *command.Env, c *client.Client, columns
 	}
 
 	state := stackColumn{Title: "STATE", Fit: cli.Fit{Whole: true}, Value: func(s *holdfast.Stack) string {
-		return string(stateOf(services[s.Name]))
+		return string(glance.StackState(services[s.Name]))
 	}}
 	after := func(title string) int {
 		return 1 + slices.IndexFunc(columns, func(c stackColumn) bool { return c.Title == title })
@@ -69,29 +67,6 @@ func servicesByStack(ctx context.Context, c *client.Client) (map[string][]*glanc
 		byStack[stack] = append(byStack[stack], s)
 	}
 	return byStack, err
-}
-
-// stateOf returns the state of the service that needs the most attention. It returns "" for a stack without services.
-func stateOf(services []*glance.Service) servicestate.State {
-	if urgent := glance.MostUrgentFirst(services); len(urgent) > 0 {
-		return urgent[0].State
-	}
-
-	isStopped := func(s *glance.Service) bool { return s.State == servicestate.Stopped }
-	if others := slices.DeleteFunc(slices.Clone(services), isStopped); len(others) > 0 && len(others) < len(services) {
-		return partlyStopped
-	}
-
-	// A stack that serves is running, whatever its jobs do.
-	for _, state := range []servicestate.State{servicestate.Running, servicestate.Scheduled, servicestate.Complete} {
-		if slices.ContainsFunc(services, func(s *glance.Service) bool { return s.State == state }) {
-			return state
-		}
-	}
-	if len(services) == 0 {
-		return ""
-	}
-	return services[0].State
 }
 
 // noteOn names the services of a stack that have a problem, or returns "".

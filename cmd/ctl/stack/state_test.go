@@ -21,7 +21,7 @@ func TestStateOfAStack(t *testing.T) {
 		"a job and a server": {states: states{servicestate.Complete, running}, want: running},
 		"scaled to zero":     {states: states{servicestate.NoTasks}, want: servicestate.NoTasks},
 		"stopped":            {states: states{servicestate.Stopped, servicestate.Stopped}, want: servicestate.Stopped},
-		"one is stopped":     {states: states{servicestate.Stopped, running}, want: partlyStopped},
+		"one is stopped":     {states: states{servicestate.Stopped, running}, want: glance.PartlyStopped},
 		"an update":          {states: states{running, servicestate.Updating}, want: servicestate.Updating},
 		"several problems": {
 			states: states{servicestate.Degraded, down, running, down}, want: down, note: "s1 and s3: down; s0: degraded. See: ctl stack why shop",
@@ -32,7 +32,7 @@ func TestStateOfAStack(t *testing.T) {
 			spec := api.ServiceSpec{Annotations: api.Annotations{Name: fmt.Sprint("s", i)}}
 			services = append(services, &glance.Service{Service: &api.Service{Spec: spec}, State: state})
 		}
-		if got, note := stateOf(services), noteOn("shop", services); got != c.want || note != c.note {
+		if got, note := glance.StackState(services), noteOn("shop", services); got != c.want || note != c.note {
 			t.Errorf("%s: got %q and %q, want %q and %q", name, got, note, c.want, c.note)
 		}
 	}

@@ -23,10 +23,10 @@ func localVolume() Description[*api.LocalVolume] {
 			{Name: "writer", Values: writingServices},
 			{Name: FieldCopying, Values: whileHeld},
 		},
-		State: stateOfCopy,
+		State: StateOfCopy,
 		Columns: []Column[*api.LocalVolume]{
 			{"NODE", NodeOfCopy},
-			{"COPY", stateOfCopy},
+			{"COPY", StateOfCopy},
 			{"WRITERS", writingSlots},
 			created[*api.LocalVolume](),
 		},
@@ -36,7 +36,8 @@ func localVolume() Description[*api.LocalVolume] {
 // NodeOfCopy returns what users call the node that has a copy of a local volume. That node may have been removed.
 func NodeOfCopy(v *api.LocalVolume) string { return cmp.Or(v.Hostname, v.NodeID) }
 
-func stateOfCopy(v *api.LocalVolume) string {
+// StateOfCopy returns "current", "earlier" or "incomplete".
+func StateOfCopy(v *api.LocalVolume) string {
 	switch {
 	case v.Incomplete:
 		return "incomplete"
@@ -60,8 +61,13 @@ func writingServices(v *api.LocalVolume) []string {
 func writingSlots(v *api.LocalVolume) string {
 	var names []string
 	for _, w := range v.Writers {
-		names = append(names, strings.TrimSuffix(fmt.Sprintf("%s.%d", w.Service, w.Slot), ".0"))
+		names = append(names, WriterName(w))
 	}
 	slices.Sort(names)
 	return strings.Join(names, ", ")
+}
+
+// WriterName returns SERVICE.SLOT, or only the service if that has no slots.
+func WriterName(w api.LocalVolume_Writer) string {
+	return strings.TrimSuffix(fmt.Sprintf("%s.%d", w.Service, w.Slot), ".0")
 }

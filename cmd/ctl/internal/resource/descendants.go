@@ -23,9 +23,10 @@ const (
 )
 
 // findDescendants returns the descendants of some resources, each once. It reads them level by level, through the index of owners.
-func findDescendants(ctx context.Context, c *client.Client, roots []*api.Resource) (all []*api.Resource, _ error) {
+// Unless enough is 0, it may stop once it has that many.
+func findDescendants(ctx context.Context, c *client.Client, roots []*api.Resource, enough int) (all []*api.Resource, _ error) {
 	isAsked := map[string]bool{} // a root may be a descendant of another one
-	for level := roots; len(level) > 0; {
+	for level := roots; len(level) > 0 && (enough == 0 || len(all) < enough); {
 		var owners []string
 		for _, r := range level {
 			if key := kinds.OwnerKey(r); !isAsked[key] {
@@ -35,7 +36,7 @@ func findDescendants(ctx context.Context, c *client.Client, roots []*api.Resourc
 		}
 
 		var err error
-		if level, err = findChildren(ctx, c, owners); err != nil {
+		if level, err = findChildren(ctx, c, owners, enough); err != nil {
 			return nil, err
 		}
 		all = append(all, level...)
@@ -43,7 +44,7 @@ func findDescendants(ctx context.Context, c *client.Client, roots []*api.Resourc
 	return all, nil
 }
 
-func findChildren(ctx context.Context, c *client.Client, owners []string) ([]*api.Resource, error) {
+func findChildren(ctx context.Context, c *client.Client, owners []string, enough int) ([]*api.Resource, error) {
 	selectors := selectorsOfChildren(owners)
 	found := make([][]*api.Resource, len(selectors))
 
@@ -51,7 +52,7 @@ func findChildren(ctx context.Context, c *client.Client, owners []string) ([]*ap
 	group.SetLimit(concurrentLists)
 	for i, where := range selectors {
 		group.Go(func() (err error) {
-			found[i], err = selection{where: where}.find(ctx, c)
+			found[i], err = selection{where: where, enough: enough}.find(ctx, c)
 			return err
 		})
 	}

@@ -73,14 +73,14 @@ func printTable(p cli.Printer, rows []row) error {
 		cli.Column[row]{Title: "VALUE", Value: func(r row) string { return cell(r.Payload, valueWidth) }},
 	)
 	if slices.ContainsFunc(rows, func(r row) bool { return kinds.IsDeleting(r.Resource) }) {
-		state := func(r row) string { return deletion(r.Resource, p.Now) }
+		state := func(r row) string { return Deletion(r.Resource, p.Now) }
 		columns = append(columns, cli.Column[row]{Title: "DELETION", Value: state, Fit: cli.Fit{Below: true}})
 	}
 	return cli.PrintList(p, cli.View[row]{Columns: columns}, rows)
 }
 
-// deletion says how long the deletion of a resource has taken so far, and what it waits for. It returns "" for other resources.
-func deletion(r *api.Resource, now time.Time) string {
+// Deletion says how long the deletion of a resource has taken so far, and what it waits for. It returns "" for other resources.
+func Deletion(r *api.Resource, now time.Time) string {
 	if !kinds.IsDeleting(r) {
 		return ""
 	}

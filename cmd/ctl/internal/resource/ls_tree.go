@@ -16,7 +16,7 @@ import (
 func (o *lsOptions) printTree(ctx context.Context, env *command.Env, c *client.Client, selected []*api.Resource) error {
 	owned := selected
 	if o.isNarrowed && len(selected) > 0 {
-		all, err := findDescendants(ctx, c, selected)
+		all, err := findDescendants(ctx, c, selected, 0)
 		switch {
 		case errkind.Is(err, errkind.NotAllowed):
 			env.Notef("warning: descendants may be missing, because you may not list all kinds")
@@ -37,6 +37,22 @@ func (o *lsOptions) printTree(ctx context.Context, env *command.Env, c *client.C
 		objects[i] = r.Resource
 	}
 	return command.PrintList(ctx, env, c, kinds.Resource(), objects)
+}
+
+// Branch is a resource in a tree.
+type Branch struct {
+	*api.Resource
+	Lines string // that lead to its owner
+}
+
+// Tree returns a resource and its descendants, as "ls --tree" orders them. isCut is true if the limit has left some out.
+func Tree(ctx context.Context, c *client.Client, root *api.Resource, limit int) (all []Branch, isCut bool, _ error) {
+	roots := []*api.Resource{root}
+	owned, err := findDescendants(ctx, c, roots, limit+1)
+	for _, r := range treeRows(roots, owned[:min(len(owned), limit)]) {
+		all = append(all, Branch{r.Resource, r.branch})
+	}
+	return all, len(owned) > limit, err
 }
 
 // treeRows returns a row for each selected resource, and for each of their descendants among owned. Each appears once, below its owner if

@@ -97,6 +97,7 @@ func requiredSelector(s *listing.Selector) (string, error) {
 type selection struct {
 	where    string
 	keysOnly bool
+	enough   int // find stops after so many, unless this is 0
 }
 
 // find returns the resources that match, or only those among them with one of the IDs.
@@ -107,6 +108,9 @@ func (s selection) find(ctx context.Context, c *client.Client, ids ...string) (a
 			return nil, err
 		}
 		all = append(all, o.(*api.Resource)) //nolint:errcheck // Find has checked the kind
+		if len(all) == s.enough {
+			break
+		}
 	}
 	return all, nil
 }

@@ -1,9 +1,11 @@
 package diagnosis
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,6 +44,20 @@ func (f Finding) Lines() []string {
 		lines = append(lines, cli.Quote+line)
 	}
 	return lines
+}
+
+// LastError returns the last line of the output that looks like an error, or else the last one that is not blank. A stack trace or a
+// farewell often follows the error.
+func (f Finding) LastError() (last string) {
+	looksLikeError := regexp.MustCompile(`(?i)error|exception|fatal|panic|emerg|fail|cannot|denied|refused`)
+	for _, line := range slices.Backward(f.Output) {
+		isFrame := strings.HasPrefix(line, " ")
+		if !isFrame && looksLikeError.MatchString(line) {
+			return line
+		}
+		last = cmp.Or(last, strings.TrimSpace(line))
+	}
+	return last
 }
 
 // LogEnd returns the end of a task's log, or the zero Finding if there are no lines. With an error, it returns what has arrived.

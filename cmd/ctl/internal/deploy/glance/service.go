@@ -20,6 +20,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/progress"
@@ -42,6 +43,10 @@ type Service struct {
 
 	// Why has the lines of "ctl service why". If the tasks were not read, it has at most the manager's note.
 	Why []string
+	// SteadyWhy is Why without what changes between two crashes.
+	SteadyWhy []string
+	// Suspect is the failed task whose log can explain the state, or nil. It is set only if the tasks were read.
+	Suspect *api.Task
 	// Count counts the tasks with the present spec. It is set only if the tasks were read.
 	Count progress.Count
 
@@ -73,8 +78,15 @@ func OfService(ctx context.Context, c *client.Client, s *api.Service, nodes map[
 		}
 	}
 
-	o.Why, err = rollout.Why(ctx, c, s, tasks, nodes)
-	return o, tasks, err
+	if suspects := diagnosis.Suspects(s, tasks, nodes, now); len(suspects) > 0 && task.Ended(suspects[0]) {
+		o.Suspect = suspects[0]
+	}
+
+	if o.Why, err = rollout.Why(ctx, c, s, tasks, nodes); err != nil {
+		return nil, nil, err
+	}
+	o.SteadyWhy = steadyWhy(o.Why, s, tasks, nodes, now)
+	return o, tasks, nil
 }
 
 // OfServices is OfService for a list, in the same order. It reads the tasks of only those services that need the most attention.
@@ -116,6 +128,7 @@ func ofStatus(s *api.Service, status *rollout.Status) *Service {
 	}
 
 	o.Why = []string{status.Note}
+	o.SteadyWhy = o.Why
 	if o.Running >= o.Desired && !o.IsProblem() { // such a service has a note only while a task runs between two crashes
 		o.State = servicestate.Crashing
 	}
