@@ -121,7 +121,7 @@ func TestReturnToAFailedVersion(t *testing.T) {
 	s.page.Await("service?name=web", "v1 present stable")
 	s.must("service", "update", "--detach", "--update-monitor", "1m", "--update-failure-action", "rollback", "--args", "exit", "web")
 	s.open(s.page.URL + "service?name=web")
-	s.sees("#versions", "rollback to v1", "Failure: update rolled back", "non-zero exit (3)")
+	s.sees("#versions", "rollback to v1", "Failure: update rolled back", "exit code 3")
 	if v := s.page.Confirm(s.page.Follow(s.page.Get("service?name=web"), "Roll back to v2…"), ""); v.Status != http.StatusConflict {
 		t.Errorf("without the user's consent, the page says: %s", v.Text())
 	}

@@ -82,7 +82,7 @@ func TestPageShowsOwnersAndDeletions(t *testing.T) {
 		{kind: database, name: shop, owner: tenant/acme, finalizers: [cloud], value: 1}]`))
 	all := says(t, p.Get("resources"), ok, "owned by tenant/acme")
 	lacks(t, all, "being deleted")
-	lacks(t, says(t, p.Follow(all, "tenant/acme"), ok, "tenant/acme"), "database/shop")
+	lacks(t, says(t, p.Follow(all, "tenant/acme"), ok, "Descendants tenant/acme └─ database/shop"), "widget/a")
 
 	f.change("resource", "rm", "tenant/acme")
 	all = p.Await("resources", "is being deleted, and waits for its children", "is being deleted, and waits for the finalizer cloud")

@@ -23,13 +23,11 @@ type engineView struct {
 	Toggle toggle
 }
 
-// causeOf returns nil unless a task of the service has failed, and the user may read logs.
-func causeOf(ctx context.Context, q *request, s *api.Service, tasks []*api.Task, nodes map[string]*api.Node) *cause {
-	suspects := diagnosis.Suspects(s, tasks, nodes, time.Now())
-	if len(suspects) == 0 || !task.Ended(suspects[0]) || !q.mayReadLogs() || q.noLeader {
+// causeOf returns nil unless there is a failed task, and the user may read logs.
+func causeOf(ctx context.Context, q *request, t *api.Task, nodes map[string]*api.Node) *cause {
+	if t == nil || !q.mayReadLogs() || q.noLeader {
 		return nil
 	}
-	t := suspects[0]
 
 	log, err := diagnosis.LogEnd(ctx, q.client, t)
 	c := &cause{Task: taskLink(t), Log: log.Output}

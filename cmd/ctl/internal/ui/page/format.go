@@ -58,18 +58,22 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 // functions returns what the templates can call.
 func functions(clock func() time.Time) template.FuncMap {
 	// These are the phrases in which the explanations of a service give a time.
-	times := regexp.MustCompile(`(?:^the last run (?:completed|failed)|^the next run is due| starts again) (at (\d{4}-\S+Z))`)
+	times := regexp.MustCompile(`(?:^the (?:last run completed|last run failed|next run is due|service was stopped)| starts again)` +
+		` (at (\d{4}-\S+Z))`)
 	return template.FuncMap{
 		"timed":   func(line string) sentence { return timed(times, line, clock()) },
 		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
 		"exactly": display.Time,
-		"plain":   display.PlainExits,
+		"prose":   prose,
 		"text":    cli.Clean, // shows control characters, also those that would turn the text around
 		"changed": past.ReleaseChanges,
 		"count":   count,
 		"short":   shortID,
 	}
 }
+
+// prose is for the texts of managers and engines, which can quote how a container has ended. What containers print stays as it is.
+func prose(text string) string { return cli.Clean(display.PlainExits(text)) }
 
 // sentence is a line of an explanation with a relative time in it. Without a time, only Before is set.
 type sentence struct{ Before, Relative, Exact, After string }

@@ -26,6 +26,8 @@ func taskState(t *api.Task, node *api.Node) state {
 		return state{idle, "unknown"}
 	case task.Running(t) && !task.Wanted(t):
 		return state{busy, "stopping"}
+	case task.Parked(t): // it only keeps the slot of a stopped service
+		return state{idle, "stopped"}
 	case !task.Current(t):
 		return state{idle, word}
 	case word == task.WordUnhealthy:

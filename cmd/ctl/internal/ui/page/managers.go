@@ -31,9 +31,9 @@ type managerRow struct {
 func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	if q.noLeader {
 		m.Quorum = "There is no leader."
-		m.problems = []problem{{state{bad, "no leader"}, link{Text: "Managers"}, []string{
+		m.problems = []problem{problemOf(state{bad, "no leader"}, link{Text: "Managers"},
 			"Containers keep running, but nothing can be changed or restarted until the managers have a quorum again.",
-		}}}
+		)}
 		return m, m.readWithoutLeader(ctx, q.client)
 	}
 	status, err := q.client.Cluster().Status(ctx, &holdfast.StatusRequest{})
@@ -48,7 +48,7 @@ func readManagers(ctx context.Context, q *request) (m managers, _ error) {
 	m.Quorum = fmt.Sprintf("%d of %d voting managers are up, and a quorum needs %d.", quorum.Up, quorum.Voters, quorum.Needed())
 	for _, row := range m.Rows {
 		if row.State.IsProblem() {
-			m.problems = append(m.problems, problem{row.State, link{Text: "Manager " + row.Name}, []string{m.Quorum}})
+			m.problems = append(m.problems, problemOf(row.State, link{Text: "Manager " + row.Name}, m.Quorum))
 		}
 	}
 	if f := status.Following; f != nil {
@@ -89,13 +89,13 @@ func memberState(m *holdfast.Member) state {
 // migration returns the problems with a hand-back and with the manager engines.
 func migration(status *holdfast.StatusResponse) (all []problem) {
 	if status.HandBack != "" {
-		all = append(all, problem{state{warn, status.HandBack}, link{Text: "Hand-back"}, []string{clusterstate.HandBackState(status.HandBack)}})
+		all = append(all, problemOf(state{warn, status.HandBack}, link{Text: "Hand-back"}, clusterstate.HandBackState(status.HandBack)))
 	}
 	if names := status.UnfedEngines; len(names) > 0 {
-		all = append(all, problem{state{warn, "no feed"}, link{Text: "Manager engines"}, []string{clusterstate.Unfed(names, status.Members)}})
+		all = append(all, problemOf(state{warn, "no feed"}, link{Text: "Manager engines"}, clusterstate.Unfed(names, status.Members)))
 	}
 	if len(status.AwaitedNodes) > 0 {
-		all = append(all, problem{state{bad, "not connected"}, link{Text: "Takeover"}, []string{clusterstate.AwaitedIn(status)}})
+		all = append(all, problemOf(state{bad, "not connected"}, link{Text: "Takeover"}, clusterstate.AwaitedIn(status)))
 	}
 	return all
 }
@@ -106,14 +106,14 @@ func pendingKey(status *holdfast.StatusResponse) []problem {
 	if text == "" {
 		return nil
 	}
-	return []problem{{state{warn, "key not retrieved"}, link{Text: "Autolock"}, []string{text}}}
+	return []problem{problemOf(state{warn, "key not retrieved"}, link{Text: "Autolock"}, text)}
 }
 
 // wrongClocks returns a problem for each manager that does not trust its clock.
 func wrongClocks(status *holdfast.StatusResponse) (all []problem) {
 	for _, m := range status.Members {
 		if why := clusterstate.ClockProblemOf(m); why != "" {
-			all = append(all, problem{state{warn, "wrong clock"}, link{Text: "Manager " + m.Hostname}, []string{why}})
+			all = append(all, problemOf(state{warn, "wrong clock"}, link{Text: "Manager " + m.Hostname}, why))
 		}
 	}
 	return all
@@ -123,13 +123,13 @@ func wrongClocks(status *holdfast.StatusResponse) (all []problem) {
 func limits(status *holdfast.StatusResponse) (all []problem) {
 	add := func(subject string, used, limit uint64, format string) {
 		if limit > 0 && 100*used >= nearlyFull*limit {
-			all = append(all, problem{state{warn, "nearly full"}, link{Text: subject}, []string{fmt.Sprintf(format, used, limit)}})
+			all = append(all, problemOf(state{warn, "nearly full"}, link{Text: subject}, fmt.Sprintf(format, used, limit)))
 		}
 	}
 	add("Task limit", status.WantedTasks, status.MaxTasks, "the services ask for %d tasks, and the limit is %d")
 	for _, q := range status.ResourceQuotas {
 		if q.UsedBytes >= q.QuotaBytes/100*nearlyFull {
-			all = append(all, problem{state{warn, "nearly full"}, link{Text: "Resource quota"}, []string{clusterstate.QuotaUse(q)}})
+			all = append(all, problemOf(state{warn, "nearly full"}, link{Text: "Resource quota"}, clusterstate.QuotaUse(q)))
 		}
 	}
 	for _, n := range status.Networks {

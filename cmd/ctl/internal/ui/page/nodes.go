@@ -54,8 +54,8 @@ func cardOf(q *request, n *api.Node, tasks []*api.Task, draining drains) nodeCar
 	}
 	var tiles []tile
 	for _, t := range tasks {
-		if task.OnNode(t) {
-			tiles = append(tiles, tile{taskName(t), t.ServiceAnnotations.Name, taskState(t, n)})
+		if s := taskState(t, n); isPresent(s) {
+			tiles = append(tiles, tile{taskName(t), t.ServiceAnnotations.Name, s})
 		}
 	}
 	slices.SortFunc(tiles, func(a, b tile) int {

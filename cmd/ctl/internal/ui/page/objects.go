@@ -24,6 +24,7 @@ const (
 type objectsView struct {
 	Title, Noun, Text string
 	Owner             string   // only its children are listed
+	Deleting          bool     // only the resources that are being deleted are listed
 	Columns           []string // the titles of objectRow.Cells
 	HasUsers          bool     // services can use objects of this kind
 	Rows              []objectRow
@@ -31,11 +32,12 @@ type objectsView struct {
 }
 
 type objectRow struct {
-	ID, Name string
-	Cells    []string
-	Updated  *types.Timestamp
-	Users    some[link]
-	Notes    [][]link // the lines below the name
+	ID      string
+	Name    link
+	Cells   []string
+	Updated *types.Timestamp
+	Users   some[link]
+	Notes   [][]link // the lines below the name
 }
 
 // objects returns the view that lists the objects of a kind. The managers search and sort, because there can be very many resources.
@@ -46,17 +48,11 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 		v.HasUsers = k.Number != holdfast.Kind_KIND_RESOURCE
 		// With KeysOnly, the data of configs does not even reach ctl.
 		r := &holdfast.ListRequest{Kind: k.Number, Sort: holdfast.Sort_SORT_NAME, Limit: maxObjects, KeysOnly: len(columns) == 0}
-		prefix := v.Text
-		if kind, name, ok := strings.Cut(v.Text, "/"); ok && kind != "" && k.Number == holdfast.Kind_KIND_RESOURCE {
-			r.Selector.Where, prefix = kinds.OfResourceKind(kind, ""), name
+		if k.Number == holdfast.Kind_KIND_RESOURCE {
+			v.Owner, v.Deleting = q.form.Get("owner"), q.form.Get("deleting") != ""
+			r.Selector.Where = v.where()
 		}
-		if owner := q.form.Get("owner"); owner != "" && k.Number == holdfast.Kind_KIND_RESOURCE {
-			v.Owner, r.Selector.Where = owner, "."+kinds.FieldOwner+"="+strconv.Quote(strings.ToLower(owner))
-		}
-		if prefix != "" {
-			r.Selector.NamePrefixes = []string{prefix}
-		}
-		found, err := q.client.Objects().List(ctx, r)
+		found, err := search(ctx, q, *r, v.Text)
 		if err != nil {
 			return v, err
 		}
@@ -68,7 +64,7 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 		for _, wrapped := range found.Objects {
 			if o := wrapped.Value(); o != nil {
 				v.Rows = append(v.Rows, objectRow{
-					ID: o.GetID(), Name: command.FullName(k, o), Cells: cellsOf(o), Updated: o.GetMeta().UpdatedAt,
+					ID: o.GetID(), Name: nameOf(k, o), Cells: cellsOf(o), Updated: o.GetMeta().UpdatedAt,
 					Users: first(users[o.GetID()], maxNames), Notes: notesOf(o),
 				})
 			}
@@ -77,11 +73,62 @@ func objects(k *kinds.Kind, title string, columns ...string) func(context.Contex
 	}
 }
 
+// where returns the selector for the filters of a list of resources.
+func (v *objectsView) where() string {
+	var terms []string
+	if v.Owner != "" {
+		terms = append(terms, "."+kinds.FieldOwner+"="+strconv.Quote(strings.ToLower(v.Owner)))
+	}
+	if v.Deleting {
+		terms = append(terms, beingDeleted)
+	}
+	return strings.Join(terms, ",")
+}
+
+// search lists the objects whose names begin with a text. For resources, what precedes a slash can be a kind, or a part of the name.
+func search(ctx context.Context, q *request, r holdfast.ListRequest, text string) (*holdfast.ListResponse, error) {
+	list := func(where, prefix string) (*holdfast.ListResponse, error) {
+		r.Selector = holdfast.Selector{Where: where}
+		if prefix != "" {
+			r.Selector.NamePrefixes = []string{prefix}
+		}
+		return q.client.Objects().List(ctx, &r)
+	}
+
+	where := r.Selector.Where
+	byName, err := list(where, text)
+	kind, name, hasSlash := strings.Cut(text, "/")
+	if err != nil || !hasSlash || kind == "" || r.Kind != holdfast.Kind_KIND_RESOURCE {
+		return byName, err
+	}
+
+	found, err := list(kinds.OfResourceKind(kind, where), name)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range byName.Objects {
+		isSame := func(other *holdfast.Object) bool { return other.GetResource().GetID() == o.GetResource().GetID() }
+		if !slices.ContainsFunc(found.Objects, isSame) {
+			found.Objects = append(found.Objects, o)
+		}
+	}
+	found.Remaining += byName.Remaining
+	return found, nil
+}
+
+// nameOf returns the name of an object in a list. Only resources have pages of their own.
+func nameOf(k *kinds.Kind, o kinds.Object) link {
+	if r, isResource := o.(*api.Resource); isResource {
+		return resourceLink(r)
+	}
+	return link{Text: k.Name(o)}
+}
+
 // notesOf says who owns a resource, and what its deletion waits for.
 func notesOf(o kinds.Object) (lines [][]link) {
 	r, _ := o.(*api.Resource)
 	if owner := r.GetOwner(); owner != "" {
-		lines = append(lines, []link{{Text: "owned by "}, {Text: owner, URL: address("resources", "text", owner)}})
+		lines = append(lines, []link{{Text: "owned by "}, resourceNamed(owner)})
 	}
 	if !kinds.IsDeleting(r) {
 		return lines

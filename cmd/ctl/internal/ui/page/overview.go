@@ -26,12 +26,20 @@ type problem struct {
 	State   state
 	Subject link
 	Why     []string
+
+	LastError *lastError
+	suspect   *api.Task // whose log may have that
+}
+
+func problemOf(s state, subject link, why ...string) problem {
+	return problem{State: s, Subject: subject, Why: why}
 }
 
 type overviewView struct {
 	Problems            some[problem]
 	UnderWay            some[*serviceRow]
 	Draining            some[problem] // the drains that are not stuck
+	Deleting            some[problem] // the deletions that are not stuck
 	Drained             some[link]
 	Drifted             some[stackRow]
 	Uncompared          int // the number of stacks whose drift is not known yet
@@ -76,23 +84,30 @@ func overview(ctx context.Context, q *request) (v overviewView, _ error) {
 	if err != nil {
 		return v, err
 	}
-	problems := slices.Concat(v.Managers.problems, v.countNodes(nodes), stuck, failing)
+	undeleted, err := v.readDeletions(ctx, q)
+	if err != nil {
+		return v, err
+	}
+	problems := slices.Concat(v.Managers.problems, v.countNodes(nodes), stuck, failing, undeleted)
 	var underWay []*serviceRow
 	for _, row := range rows {
 		v.Tasks += int(row.Running) //nolint:gosec // limited by the managers
 		if row.State.IsProblem() {
-			problems = append(problems, problem{row.State, link{"Service " + row.Name, address("service", "name", row.Name)}, row.Why})
+			p := problemOf(row.State, link{"Service " + row.Name, address("service", "name", row.Name)}, row.glance.SteadyWhy...)
+			p.suspect = row.glance.Suspect
+			problems = append(problems, p)
 		} else if row.State.Level == busy {
 			underWay = append(underWay, row)
 		}
 	}
 	for _, row := range v.Upkeep {
 		if row.State.IsProblem() {
-			problems = append(problems, problem{row.State, link{Text: row.What}, []string{row.Text}})
+			problems = append(problems, problemOf(row.State, link{Text: row.What}, row.Text))
 		}
 	}
 	slices.SortStableFunc(problems, func(a, b problem) int { return cmp.Compare(a.State.Level, b.State.Level) }) // bad, then warn
 	v.Problems, v.UnderWay = first(problems, maxProblems), first(underWay, maxProblems)
+	q.server.lastWords.add(ctx, q, v.Problems.First)
 	v.Services, v.Stacks = first(rows, maxServices), first(stacks, maxStacks)
 	return v, nil
 }
@@ -119,7 +134,7 @@ func (v *overviewView) readDrains(ctx context.Context, q *request, nodes map[str
 			}
 			continue
 		}
-		p := problem{draining.state(n), link{"Node " + nodeName(n), address("node", "id", n.ID)}, draining.why(q, n)}
+		p := problemOf(draining.state(n), link{"Node " + nodeName(n), address("node", "id", n.ID)}, draining.why(q, n)...)
 		if p.State.IsProblem() {
 			stuck = append(stuck, p)
 		} else {
@@ -152,12 +167,12 @@ func (v *overviewView) countNodes(nodes map[string]*api.Node) []problem {
 		return nil
 	case 1:
 		why := cmp.Or(last.Status.Message, "the managers receive no heartbeats from this node")
-		return []problem{{nodeState(last), link{"Node " + down[0], address("node", "id", last.ID)}, []string{why}}}
+		return []problem{problemOf(nodeState(last), link{"Node " + down[0], address("node", "id", last.ID)}, why)}
 	}
 	shown := first(down, maxNames)
 	names := strings.Join(shown.First, ", ")
 	if shown.More > 0 {
 		names += fmt.Sprintf(" and %d more", shown.More)
 	}
-	return []problem{{nodeState(last), link{fmt.Sprintf("%d nodes", shown.All), "nodes"}, []string{names}}}
+	return []problem{problemOf(nodeState(last), link{fmt.Sprintf("%d nodes", shown.All), "nodes"}, names)}
 }

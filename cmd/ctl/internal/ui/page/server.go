@@ -4,9 +4,11 @@
 //	fmt.Println(s.URL(listener.Addr()))
 //	err = s.Serve(ctx, listener)
 //
-// It keeps no copy of the cluster. It remembers only which stacks have drifted, and the engines' latest answers while somebody looks at
-// them. Each request reads what its view needs, with the user's rights, and renders a template. A watch only tells the script in the
-// browser when to ask again. All views are in one folder, whose name is a secret token, and link to each other with relative addresses.
+// It keeps no copy of the cluster. It remembers only which stacks have drifted, the last errors of failed tasks, and the engines' latest
+// answers while somebody looks at them. Each request reads what its view needs, with the user's rights, and renders a template. A watch
+// only tells the script in the browser when to ask again.
+//
+// All views are in one folder, whose name is a secret token, and link to each other with relative addresses.
 package page
 
 import (
@@ -50,6 +52,7 @@ type Server struct {
 	changes   changes
 	drifts    driftSurvey
 	attempts  attempts
+	lastWords lastWords
 	usage     *inquiries[diagnosis.Usage]
 	findings  *inquiries[[]diagnosis.Finding]
 }
@@ -114,6 +117,8 @@ func (s *Server) routes() http.Handler {
 	mux.Handle("GET /secrets", show(s, "objects", objects(kinds.Secret(), "Secrets")))
 	mux.Handle("GET /configs", show(s, "objects", objects(kinds.Config(), "Configs")))
 	mux.Handle("GET /resources", show(s, "objects", objects(kinds.Resource(), "Resources", "Value", "Status")))
+	mux.Handle("GET /resource", show(s, "resource", resourceDetails))
+	mux.Handle("GET /compare", show(s, "compare", compare))
 	mux.Handle("GET /changes", show(s, "changes", timeline))
 	mux.Handle("GET /do", show(s, "confirm", preview))
 	mux.Handle("POST /do", show(s, "confirm", perform))

@@ -28,6 +28,7 @@ type serviceView struct {
 	Logs         bool
 	Cause        *cause
 	Usage        *usageView
+	Waiting      some[waitingSlot]
 	Picture      picture
 	Tasks        taskTable
 	Versions     []entry
@@ -69,6 +70,12 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	if v.Settings, err = readSettings(ctx, q, s); err != nil {
 		return v, err
 	}
+	waiting, err := waitingSlots(ctx, q, s, tasks, nodes)
+	if err != nil {
+		return v, err
+	}
+	v.Waiting = first(waiting, maxNames)
+
 	history, err := q.client.Objects().History(ctx, &holdfast.HistoryRequest{
 		Kind: holdfast.Kind_KIND_SERVICE, ID: s.ID, Timeline: &holdfast.Timeline{}, Fields: true, Limit: shownVersions,
 	})
@@ -88,7 +95,7 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 	v.offer(q)
 
 	v.Usage = usageOf(ctx, q, tasks, nodes, nil)
-	v.Cause = causeOf(ctx, q, s, tasks, nodes)
+	v.Cause = causeOf(ctx, q, o.Suspect, nodes)
 	return v, nil
 }
 
@@ -100,6 +107,9 @@ func (v *serviceView) listVersions(ctx context.Context, q *request, history []*h
 		e := &v.Versions[i]
 		*e = entryOf(one)
 		e.Present = one.Number == v.Version && one.Action != holdfast.Action_ACTION_REMOVE
+		if !e.Present {
+			e.Compare = compareAddress(kinds.Service(), v.ID, one.Number, v.Version)
+		}
 		if !e.Present && q.mayGoBack() {
 			e.Action = new(rollbackLink(v.ID, one.Number))
 			ways = append(ways, wayBack{entry: e, kind: kinds.Service(), then: one.Object.Value(), now: v.service})
@@ -136,6 +146,11 @@ func (v *serviceView) offer(q *request) {
 	if !q.mayChange() {
 		return
 	}
+	if progress.IsStopped(s) { // its update, its runs and its replicas all wait for the start
+		v.Actions = append(v.Actions, link{"Start…", address("do", "action", "start", "id", s.ID)})
+		return
+	}
+
 	switch {
 	case progress.AwaitsPromotion(s.UpdateStatus):
 		v.Actions = append(v.Actions, link{"Promote…", address("do", "action", "promote", "id", s.ID)})
@@ -148,6 +163,7 @@ func (v *serviceView) offer(q *request) {
 	default:
 		v.Actions = append(v.Actions, link{"Restart…", address("do", "action", "restart", "id", s.ID)})
 	}
+	v.Actions = append(v.Actions, link{"Stop…", address("do", "action", "stop", "id", s.ID)})
 	if s.Spec.GetReplicated() != nil || s.Spec.GetReplicatedJob() != nil {
 		v.Scale = new(progress.WantedSlots(s))
 	}

@@ -26,12 +26,13 @@ type serviceRow struct {
 	RolledBack               *api.UpdateStatus // set if that was its last update
 
 	service *api.Service
+	glance  *glance.Service
 }
 
 func rowOf(o *glance.Service) *serviceRow {
 	s := o.Service
 	row := &serviceRow{
-		service: s, Name: o.Name(), Stack: s.Spec.Annotations.Labels[kinds.StackLabel], Mode: kinds.ServiceMode(&s.Spec),
+		service: s, glance: o, Name: o.Name(), Stack: s.Spec.Annotations.Labels[kinds.StackLabel], Mode: kinds.ServiceMode(&s.Spec),
 		Image: imageOf(&s.Spec.Task), Updating: progress.IsUnfinished(s.UpdateStatus),
 		Replicas: o.Replicas, State: stateOf(o.State), Why: o.Why, Count: o.Count,
 	}

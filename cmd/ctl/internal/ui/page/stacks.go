@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
+	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/orchestration/servicestate"
 	"holdfast/internal/orchestration/verdict"
 )
 
@@ -39,11 +41,15 @@ func stackRows(ctx context.Context, q *request, services []*serviceRow) ([]stack
 
 func stackState(services []*serviceRow) state {
 	count := map[level]int{}
+	var all []*glance.Service
 	for _, s := range services {
 		count[s.State.Level]++
+		all = append(all, s.glance)
 	}
 	troubled := fmt.Sprintf("%d of %d not healthy", count[bad]+count[warn], len(services))
-	switch {
+	switch whole := glance.StackState(all); {
+	case whole == servicestate.Stopped, whole == glance.PartlyStopped:
+		return stateOf(whole)
 	case count[bad] > 0:
 		return state{bad, troubled}
 	case count[warn] > 0:
@@ -59,6 +65,8 @@ func stackState(services []*serviceRow) state {
 // outcomeOf sums a release up. A release that has failed looks so even if the stack runs now, which the stack's own state says.
 func outcomeOf(r *holdfast.Release) state {
 	switch status, promotion := r.GetStatus(), verdict.Promotion(r.GetNeverPromoted(), r.GetAborted()); {
+	case verdict.HasOnlyAborts(r):
+		return state{idle, "aborted"}
 	case status == "failed":
 		return state{bad, status}
 	case promotion != "" && status == "superseded":
@@ -97,6 +105,7 @@ type stackView struct {
 	Actions     []link
 	Logs, Files bool         // the user may read the logs, and the Compose files
 	Releases    []releaseRow // the newest first
+	Compare     string       // the address that compares any two of them
 	Drift       *drift       // nil if no release is deployed
 }
 
@@ -165,7 +174,7 @@ func stack(ctx context.Context, q *request) (v stackView, err error) {
 			number := decimal(r.Number)
 			row.Action = &link{"Roll back to release " + number + "…", address("do", "action", "release", "name", v.Name, "release", number)}
 		}
-		if i > 0 && !q.Viewer && !q.noLeader { // only the leader compares, and not for viewers
+		if i > 0 && q.mayCompareReleases() {
 			row.Compare = address("stack", "name", v.Name, "release", decimal(r.Number))
 		}
 		if row.Compare != "" && (r.Number == selected || selected == 0 && newest) {
@@ -181,9 +190,16 @@ func (v *stackView) offer(q *request, releases []*holdfast.Release) {
 	v.Logs = q.mayReadLogs() && len(v.Services) > 0
 	v.Files = q.mayReadFiles() && len(releases) > 0
 
+	if n := len(releases); n > 1 && q.mayCompareReleases() {
+		v.Compare = address("compare", "kind", "stack", "id", v.Name, "from", decimal(releases[n-2].Number), "to", decimal(releases[n-1].Number))
+	}
+
 	var held []string
+	stopped := 0
 	for _, row := range v.Services {
-		if progress.AwaitsPromotion(row.service.UpdateStatus) {
+		if progress.IsStopped(row.service) {
+			stopped++
+		} else if progress.AwaitsPromotion(row.service.UpdateStatus) {
 			held = append(held, row.Name)
 		}
 	}
@@ -198,7 +214,17 @@ func (v *stackView) offer(q *request, releases []*holdfast.Release) {
 	case canUndo(releases):
 		v.Actions = append(v.Actions, link{"Roll back…", address("do", "action", "undo-stack", "name", v.Name)})
 	}
+
+	if stopped > 0 && q.mayChange() {
+		v.Actions = append(v.Actions, link{"Start…", address("do", "action", "start-stack", "name", v.Name)})
+	}
+	if stopped < len(v.Services) && q.mayChange() {
+		v.Actions = append(v.Actions, link{"Stop…", address("do", "action", "stop-stack", "name", v.Name)})
+	}
 }
+
+// mayCompareReleases reports whether the leader would answer that. It does not compare for viewers.
+func (q *request) mayCompareReleases() bool { return !q.Viewer && !q.noLeader }
 
 // These are statuses of releases.
 const (

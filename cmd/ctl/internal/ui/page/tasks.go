@@ -9,7 +9,6 @@ import (
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
 )
 
 // maxTasks is the number of rows in a table of tasks.
@@ -26,6 +25,9 @@ type taskRow struct {
 	Logs               string // the address, if there are any
 }
 
+// isPresent reports whether a task in a state counts as one of its node or service, and not as history.
+func isPresent(s state) bool { return s.Level != idle }
+
 // tableOf returns the table of tasks. version names what a task runs.
 func tableOf(
 	q *request, tasks []*api.Task, nodes map[string]*api.Node, states func(*api.Task) state, version func(*api.Task) string,
@@ -34,7 +36,7 @@ func tableOf(
 	var trouble int
 	for _, t := range tasks {
 		switch s := states(t); {
-		case s.Level == idle:
+		case !isPresent(s):
 			past = append(past, t)
 		case s.Level != good && trouble < maxTasks:
 			present, trouble = slices.Insert(present, trouble, t), trouble+1
@@ -48,7 +50,7 @@ func tableOf(
 		table := some[taskRow]{All: shown.All, More: shown.More}
 		for _, t := range shown.First {
 			row := taskRow{
-				ID: t.ID, Task: taskLink(t), Version: version(t), Error: display.PlainExits(task.Problem(t)),
+				ID: t.ID, Task: taskLink(t), Version: version(t), Error: task.Problem(t),
 				State: states(t), Since: kinds.InStateSince(t), Node: nodeLink(t, nodes[t.NodeID]),
 			}
 			if q.mayReadLogs() && mayHaveLogs(t) {

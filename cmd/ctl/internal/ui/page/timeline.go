@@ -22,6 +22,8 @@ const timelinePage = 50
 type entry struct {
 	Key                        string // stays the same while the page is refreshed
 	Noun, Verb, Actor, Message string
+	Look                       string // the class of the verb
+	Compare                    string // the address that compares this version with another
 	Object                     link
 	Image                      string // of a service that was created or removed
 	Command                    string // of a one-off command
@@ -44,7 +46,13 @@ type diff struct {
 func diffsOf(objects []*holdfast.ObjectDiff) (all []diff) {
 	for _, o := range objects {
 		name := cmp.Or(kinds.QualifiedName(o.ResourceKind, o.Name), shortID(o.ID))
-		all = append(all, diff{command.KindOf(o.Kind).Noun, name, past.DiffWord(o.Action), past.FieldLines(o.Fields)})
+		lines := past.FieldLines(o.Fields)
+		for i, l := range lines {
+			if l.Path == "updateStatus.message" { // the preview of a resumption has it
+				lines[i].Old, lines[i].New = prose(l.Old), prose(l.New)
+			}
+		}
+		all = append(all, diff{command.KindOf(o.Kind).Noun, name, past.DiffWord(o.Action), lines})
 	}
 	return all
 }
@@ -56,20 +64,14 @@ func kindOf(v *holdfast.Version) *kinds.Kind {
 func entryOf(v *holdfast.Version) entry {
 	k, o := kindOf(v), v.Object.Value()
 	e := entry{
-		Key: "r" + decimal(v.Revision), Noun: k.Noun, Verb: command.ActionWord(v.Action), Actor: v.Actor, Message: v.Message,
-		Number: v.Number, At: v.At, Lines: past.FieldLines(v.Fields),
+		Key: "r" + decimal(v.Revision), Noun: k.Noun, Verb: past.Verb(v), Actor: v.Actor, Message: v.Message,
+		Number: v.Number, At: v.At, Lines: past.FieldLines(v.Fields), Look: command.ActionWord(v.Action),
 	}
-	switch v.Outcome.GetResult() {
-	case api.VersionRecord_STABLE:
-		e.Outcome = &state{good, "stable"}
-	case api.VersionRecord_FAILED:
-		e.Outcome, e.Failure = &state{bad, "failed"}, v.Outcome.Reason
+	if e.Verb == past.Deleted {
+		e.Look = command.ActionWord(holdfast.Action_ACTION_REMOVE)
 	}
-	if promotion := past.PromotionText(v.Outcome); promotion != "" && e.Outcome == nil {
-		e.Outcome = &state{idle, promotion}
-	}
-	if v.Outcome.GetRollback() {
-		e.Rollback = past.RollbackText(v.Outcome.RollbackTo)
+	if v.Step == "" { // otherwise, the entry of the version has the outcome
+		e.showOutcome(v.Outcome)
 	}
 	if o == nil { // of a newer manager
 		return e
@@ -80,6 +82,21 @@ func entryOf(v *holdfast.Version) entry {
 		e.Image = imageOf(&s.Spec.Task)
 	}
 	return e
+}
+
+// showOutcome shows how a version of a service has done. o may be nil.
+func (e *entry) showOutcome(o *holdfast.VersionOutcome) {
+	switch promotion := past.PromotionText(o); {
+	case o.GetResult() == api.VersionRecord_STABLE:
+		e.Outcome = &state{good, "stable"}
+	case o.GetResult() == api.VersionRecord_FAILED:
+		e.Outcome, e.Failure = &state{bad, "failed"}, o.Reason
+	case promotion != "":
+		e.Outcome = &state{idle, promotion}
+	}
+	if o.GetRollback() {
+		e.Rollback = past.RollbackText(o.RollbackTo)
+	}
 }
 
 type timelineView struct {
@@ -97,10 +114,11 @@ func timeline(ctx context.Context, q *request) (timelineView, error) {
 	f := q.form
 	v := timelineView{
 		Kind: f.Get("kind"), ID: f.Get("id"), Text: f.Get("text"), Actor: f.Get("actor"), Verb: f.Get("what"),
-		Kinds: append(restorable(), "node", "cluster"), Verbs: []string{"created", "updated", "removed"},
+		Kinds: append(restorable(), "resource", "volume", "node", "cluster"), Verbs: []string{"created", "updated", "removed"},
 	}
 	r := &holdfast.HistoryRequest{ID: v.ID, Fields: true, Limit: timelinePage, Continue: f.Get("continue"), Timeline: &holdfast.Timeline{
 		Text: v.Text, Actor: v.Actor, Action: holdfast.Action(1 + slices.Index(v.Verbs, v.Verb)), //nolint:gosec // they are in that order
+		Steps: true,
 	}}
 	if v.Kind != "" {
 		k, err := command.KindNamed(v.Kind)
@@ -178,8 +196,13 @@ func timelineEntry(q *request, v *holdfast.Version, present map[objectKey]kinds.
 	switch {
 	case now != nil && k.Noun == "service":
 		e.Object.URL = address("service", "name", k.Name(now))
+	case now != nil && k.Noun == "resource":
+		e.Object.URL = resourceNamed(e.Object.Text).URL
 	case now != nil && k.Noun == "node":
 		e.Object = link{k.Name(now), address("node", "id", id)} // its name is the hostname, which is not in the spec
+	}
+	if v.Action == holdfast.Action_ACTION_UPDATE && len(v.Fields) > 0 {
+		e.Compare = compareAddress(k, id, v.Number-1, v.Number)
 	}
 	restore := func(text string, number uint64) *link {
 		return &link{text, address("do", "action", "restore", "kind", k.Noun, "id", id, "version", decimal(number))}

@@ -34,6 +34,7 @@ func (e *entry) describeOneOff(ctx context.Context, q *request, created *api.Ser
 		words = append(words, display.ShellWord(word))
 	}
 	e.Verb, e.Noun, e.Command = "ran", "one-off command", strings.Join(words, " ")
+	e.Look = e.Verb
 	e.Lines, e.Outcome, e.Failure = nil, nil, ""
 
 	isRemoval := func(v *holdfast.Version) bool {

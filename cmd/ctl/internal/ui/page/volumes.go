@@ -21,8 +21,9 @@ import (
 const groupPrefix = "group:"
 
 type volumesView struct {
-	Text string
-	Rows some[volumeRow]
+	Text  string
+	Rows  some[volumeRow]
+	Local some[localRow]
 }
 
 // volumeRow leaves out the options of the driver, which can contain passwords.
@@ -43,13 +44,17 @@ func volumes(ctx context.Context, q *request) (volumesView, error) {
 	q.Title, q.Section = "Volumes", "volumes"
 	v := volumesView{Text: q.form.Get("text")}
 	all, err := readVolumes(ctx, q)
+	if err != nil {
+		return v, err
+	}
+	local, err := readLocalVolumes(ctx, q, holdfast.Selector{}, v.Text)
 	all = slices.DeleteFunc(all, func(o *api.Volume) bool {
 		if group, ok := strings.CutPrefix(v.Text, groupPrefix); ok {
 			return o.Spec.Group != group
 		}
 		return !strings.HasPrefix(strings.ToLower(o.Spec.Annotations.Name), strings.ToLower(v.Text))
 	})
-	if err != nil || len(all) == 0 {
+	if err != nil || len(all)+len(local) == 0 {
 		return v, err
 	}
 	services, err := command.FindAs[*api.Service](ctx, q.client, kinds.Service(), holdfast.Selector{})
@@ -57,6 +62,7 @@ func volumes(ctx context.Context, q *request) (volumesView, error) {
 		return v, err
 	}
 	nodes, err := rollout.NodesByID(ctx, q.client)
+	v.Local = localRows(local, services, nodes)
 	users, shown := usersOf(services, clusterSources), first(all, maxObjects)
 	v.Rows = some[volumeRow]{All: shown.All, More: shown.More}
 	for _, o := range shown.First {
@@ -151,7 +157,7 @@ func volumeProblems(ctx context.Context, q *request) (problems []problem, _ erro
 	all, err := readVolumes(ctx, q)
 	for _, o := range all {
 		if why, name := clustervolume.Failure(o), o.Spec.Annotations.Name; why != "" {
-			problems = append(problems, problem{volumeState(o), link{"Volume " + name, address("volumes", "text", name)}, []string{why}})
+			problems = append(problems, problemOf(volumeState(o), link{"Volume " + name, address("volumes", "text", name)}, why))
 		}
 	}
 	return problems, err
