@@ -164,8 +164,6 @@ func (t *trial) judge() finding {
 			awaitsStart = true
 		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
 			settled = false
-		case t.isUndone(s) && s.PreviousSpecAborted && t.cause(s) == "":
-			why = verdict.CanariesAborted
 		case t.isUndone(s):
 			why = t.undone(s)
 		case s.UpdateStatus.GetProgress().GetStalled():
@@ -260,6 +258,8 @@ func (t *trial) isUndone(s *subject) bool {
 func (t *trial) undone(s *subject) string {
 	cause := t.cause(s)
 	switch {
+	case cause == "" && s.PreviousSpecAborted && !progress.IsPaused(s.UpdateStatus):
+		return verdict.CanariesAborted
 	case cause == "" && s.UpdateStatus != nil:
 		return s.UpdateStatus.Message
 	case progress.IsPaused(s.UpdateStatus):
