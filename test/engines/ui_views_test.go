@@ -74,7 +74,7 @@ func forwardToManager(t *testing.T, m *testcluster.Machine) string {
 
 	var forwarding sync.WaitGroup
 	t.Cleanup(func() {
-		l.Close()
+		_ = l.Close() // it only ends the loop
 		forwarding.Wait()
 	})
 	forwarding.Go(func() {

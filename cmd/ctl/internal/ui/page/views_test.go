@@ -267,7 +267,8 @@ func TestStoppedServicesAndStacks(t *testing.T) {
 		s.get("stack?name=shop").offers("Stop…", "stop-stack").lacks("Start…")
 
 		s.ctl("service stop shop_db")
-		s.get("service?name=shop_db").offers("Start…", "start").says("shop_db stopped", "was stopped 0s ago").lacks("Stop…", "Restart…", "Scale…", " new ")
+		s.get("service?name=shop_db").offers("Start…", "start").says("shop_db stopped", "was stopped 0s ago").
+			lacks("Stop…", "Restart…", "Scale…", " new ")
 		s.get("stack?name=shop").says("shop partly stopped").offers("Stop…", "stop-stack").offers("Start…", "start-stack")
 
 		s.ctl("stack stop shop")
