@@ -88,7 +88,7 @@ func hasTerminalForms(r result) error {
 		return nil
 	}
 
-	others := `\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d|\d(?:[kMG]B|[KMG]iB)\b|non-zero exit|dockerexec`
+	others := `\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d|\b\d+(?:[kMG]B|[KMG]iB)\b|non-zero exit|dockerexec`
 	if r.form.output == "" && !strings.Contains(r.line, "-o wide") { // -o wide and -o name are there for whole IDs
 		others += `|(?:^|[ (".])[0-9a-z]{25}\b`
 	}
