@@ -65,7 +65,7 @@ func (p probe) byID(kind holdfast.Kind, objectID, ownID string, revision uint64)
 	token := query.Token{Revision: revision, After: objectID}.Encode()
 	get := &holdfast.GetRequest{Kind: kind, ID: objectID}
 	read := &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{{Op: &holdfast.ReadOperation_Get{Get: get}}}}
-	timeline := &holdfast.HistoryRequest{Kind: kind, ID: objectID, Fields: true, Timeline: &holdfast.Timeline{}}
+	timeline := &holdfast.HistoryRequest{Kind: kind, ID: objectID, Fields: true, Timeline: &holdfast.Timeline{Steps: true}}
 	rotate := &holdfast.Operation{Op: &holdfast.Operation_Rotate{Rotate: &holdfast.Rotate{Kind: kind, ID: objectID, Data: []byte("x")}}}
 	return map[string]string{
 		"get":           shown(objects.Get(ctx, get)),
@@ -128,7 +128,8 @@ func (p probe) all(kind holdfast.Kind) (results []string) {
 			shown(objects.History(ctx, &holdfast.HistoryRequest{Kind: kind, Name: name, Fields: true})),
 			shown(objects.Diff(ctx, &holdfast.DiffRequest{Kind: kind, Name: name})))
 	}
-	return append(results, shown(objects.History(ctx, &holdfast.HistoryRequest{Kind: kind, Fields: true, Timeline: &holdfast.Timeline{}})),
+	timeline := &holdfast.HistoryRequest{Kind: kind, Fields: true, Timeline: &holdfast.Timeline{Steps: true}}
+	return append(results, shown(objects.History(ctx, timeline)),
 		shown(objects.Diff(ctx, &holdfast.DiffRequest{Kind: kind})), shown(objects.Diff(ctx, &holdfast.DiffRequest{Kind: kind, From: 30})))
 }
 
