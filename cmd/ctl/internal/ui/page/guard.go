@@ -31,6 +31,12 @@ func guard(token string, next http.Handler) http.Handler {
 			http.Error(w, `Open the address that "ctl ui" has printed. Each start has a new one.`, http.StatusForbidden)
 			return
 		}
+
+		// A browser may load a link before the user follows it. The preview of a stop starts relays, and any view would be out of date.
+		if r.Header.Get("Sec-Purpose") != "" {
+			http.Error(w, "Pages are not loaded in advance.", http.StatusServiceUnavailable)
+			return
+		}
 		next.ServeHTTP(w, r)
 	})
 }

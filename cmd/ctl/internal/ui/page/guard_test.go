@@ -38,3 +38,14 @@ func TestGuard(t *testing.T) {
 		}
 	}
 }
+
+func TestNoPageIsLoadedInAdvance(t *testing.T) {
+	r, w := httptest.NewRequest("GET", "http://127.0.0.1:8000/TOKEN/do?action=stop&id=web", http.NoBody), httptest.NewRecorder()
+	r.Header.Set("Sec-Purpose", "prefetch;prerender")
+
+	guard("TOKEN", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the page was made") })).ServeHTTP(w, r)
+
+	if w.Code != http.StatusServiceUnavailable {
+		t.Errorf("got status %d", w.Code)
+	}
+}
