@@ -35,7 +35,7 @@ func TestErrorsNameTheFileAndTheLine(t *testing.T) {
 		{web("restart: a") + "---\nservices: {web: {restart: b}}", "app.yml: line 6: services.web.restart"},
 		{web("user: Zo\xeb"), "app.yml: line 4: the text is not valid UTF-8"},
 		{web("user: \x01"), "app.yml: line 4: YAML does not allow control characters"},
-		{web("user: \x00"), "app.yml: line 4: the input is not UTF-8 or UTF-16 text"},
+		{web("user: \x00"), "app.yml: line 4: the input has a zero byte"},
 
 		{web("extends: true"), at + "extends: must be the name of a service"},
 		{web("extends: nobody"), at + `extends: service "nobody" not found`},

@@ -1,5 +1,5 @@
 // Package textfile reads the text files that people save: variables, labels, tokens, passphrases, keys and certificates. Editors and shells
-// write them with a byte order mark, in UTF-16, or with CRLF or CR, and none of that may become part of a value.
+// write them with a byte order mark, in UTF-16, or with CRLF, and none of that may become part of a value.
 //
 //	text, err := textfile.Read("app.env")
 //
@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // MaxSize is the size of the largest file, which is also that of the largest request.
@@ -67,43 +68,32 @@ func readLimited(r io.Reader) ([]byte, error) {
 	return data, err
 }
 
-// Decode returns text without a byte order mark, with LF at the ends of lines, and converted from UTF-16. Other bytes stay as they are.
-// A CR inside a line of a file that has LFs is part of that line.
+// Decode returns text without a byte order mark, and with LF at the ends of lines. UTF-16 needs that mark, and is converted. Other bytes
+// stay as they are. A CR inside a line of a file that has LFs is part of that line.
 func Decode(data []byte) (string, error) {
-	if order, ok := byteOrder(data); ok {
-		whole, err := unicode.UTF16(order, unicode.IgnoreBOM).NewDecoder().Bytes(data[:len(data)&^1])
-		if err != nil {
-			return "", err
-		}
-		if len(data)%2 != 0 {
-			return "", fmt.Errorf("line %d: the UTF-16 text ends in the middle of a character", lineAfter(whole))
-		}
-		data = whole
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	if err != nil {
+		return "", err
 	}
-	if before, _, found := bytes.Cut(data, []byte{0}); found {
-		return "", fmt.Errorf("line %d: the input is not UTF-8 or UTF-16 text", lineAfter(before))
+
+	isUTF16 := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
+	if isUTF16 && len(data)%2 != 0 {
+		return "", fmt.Errorf("line %d: the UTF-16 text ends in the middle of a character", lineAfter(decoded))
 	}
-	text := strings.TrimPrefix(string(data), "\uFEFF")
-	if !strings.Contains(text, "\n") {
-		return strings.ReplaceAll(text, "\r", "\n"), nil
+	if before, _, found := bytes.Cut(decoded, []byte{0}); found {
+		return "", fmt.Errorf("line %d: the input has a zero byte, so it is not text, or is UTF-16 without a byte order mark; save it as UTF-8",
+			lineAfter(before))
 	}
-	return strings.TrimSuffix(strings.ReplaceAll(text, "\r\n", "\n"), "\r"), nil
+
+	text := strings.TrimSuffix(strings.ReplaceAll(string(decoded), "\r\n", "\n"), "\r")
+	if strings.Contains(text, "\r") && !strings.Contains(text, "\n") {
+		return "", errors.New("line 1: the lines end with CR alone; save the file with LF or CRLF")
+	}
+	return text, nil
 }
 
 // lineAfter returns the number of the line in which text ends.
 func lineAfter(text []byte) int { return 1 + bytes.Count(text, []byte("\n")) }
-
-// byteOrder recognizes UTF-16 by its mark, or by the zero byte of a first character that is ASCII.
-func byteOrder(data []byte) (order unicode.Endianness, isUTF16 bool) {
-	switch {
-	case len(data) < 2:
-	case data[0] == 0xff && data[1] == 0xfe, data[0] != 0 && data[1] == 0:
-		return unicode.LittleEndian, true
-	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0 && data[1] != 0:
-		return unicode.BigEndian, true
-	}
-	return order, false
-}
 
 // Unnamed removes the name from an error about a file that could not be opened. It is for files with secrets: people and CI systems give
 // the secret itself in place of the name.

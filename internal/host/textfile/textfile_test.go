@@ -16,17 +16,18 @@ func TestDecode(t *testing.T) {
 		{name: "spaces stay", data: "A= 1 \n", want: "A= 1 \n"},
 		{name: "BOM", data: "\xef\xbb\xbfA=1\n", want: "A=1\n"},
 		{name: "CRLF", data: "A=1\r\nB=2\r\n", want: "A=1\nB=2\n"},
-		{name: "CR", data: "A=1\rB=2\r", want: "A=1\nB=2\n"},
+		{name: "CR", data: "A=1\rB=2\r", fails: "CR alone"},
+		{name: "CR after the only line", data: "token\r", want: "token"},
 		{name: "CR in a value", data: "A=1\r2\nB=3\r", want: "A=1\r2\nB=3"},
 		{name: "UTF-16LE", data: "\xff\xfeA\x00=\x00\xeb\x00\r\x00\n\x00", want: "A=ë\n"},
 		{name: "UTF-16BE", data: "\xfe\xff\x00A\x00=\x00\xeb", want: "A=ë"},
-		{name: "UTF-16 without a mark", data: "A\x00=\x001\x00", want: "A=1"},
+		{name: "UTF-16 without a mark", data: "A\x00=\x001\x00", fails: "without a byte order mark"},
 		{name: "Latin-1 is the caller's to judge", data: "A=\xeb", want: "A=\xeb"},
 		{name: "half a character", data: "\xff\xfeA\x00=", fails: "middle"},
-		{name: "UTF-32", data: "\xff\xfe\x00\x00A\x00\x00\x00", fails: "not UTF-8 or UTF-16 text"},
+		{name: "UTF-32", data: "\xff\xfe\x00\x00A\x00\x00\x00", fails: "is not text"},
 		{name: "the line of a zero", data: "A=1\nB=\x00", fails: "line 2: "},
 		{name: "the line of half a character", data: "\xff\xfeA\x00\n\x00B", fails: "line 2: "},
-		{name: "binary", data: "abc\x00", fails: "not UTF-8 or UTF-16 text"},
+		{name: "binary", data: "abc\x00", fails: "is not text"},
 	} {
 		got, err := textfile.Decode([]byte(c.data))
 		if got != c.want || (err != nil) != (c.fails != "") || err != nil && !strings.Contains(err.Error(), c.fails) {

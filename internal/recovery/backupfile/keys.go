@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"filippo.io/age"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"holdfast/errkind"
 	"holdfast/internal/host/textfile"
@@ -57,7 +59,7 @@ func ReadPassphrase(file string) (string, error) {
 	return all[0], nil
 }
 
-// passphrasesIn returns the text of a file. If its bytes are something else, they follow: some old backups are encrypted with those.
+// passphrasesIn returns the text of a file. The other readings with which old backups are encrypted follow, as far as they differ.
 func passphrasesIn(file string) ([]string, error) {
 	data, err := textfile.Raw(file)
 	if err != nil {
@@ -71,7 +73,35 @@ func passphrasesIn(file string) ([]string, error) {
 	if text == "" {
 		return nil, errkind.Field("--passphrase-file", "%s is empty", file)
 	}
-	return slices.Compact([]string{text, strings.TrimSpace(string(data))}), nil
+
+	readings := []string{text}
+	for _, earlier := range []string{strings.TrimSpace(guessedText(data)), strings.TrimSpace(string(data))} {
+		if earlier != "" && !slices.Contains(readings, earlier) {
+			readings = append(readings, earlier)
+		}
+	}
+	return readings, nil
+}
+
+// guessedText reads a passphrase as releases up to 0.8.0 did. They took a zero in the first two bytes for UTF-16, and a CR for the end of
+// a line in a file without LF. A random file can look like either.
+func guessedText(data []byte) string {
+	switch {
+	case len(data) < 2:
+	case data[0] != 0 && data[1] == 0:
+		data = append([]byte("\xff\xfe"), data...)
+	case data[0] == 0 && data[1] != 0:
+		data = append([]byte("\xfe\xff"), data...)
+	}
+
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(data))
+	if err != nil {
+		return ""
+	}
+	if !strings.Contains(text, "\n") {
+		return strings.ReplaceAll(text, "\r", "\n")
+	}
+	return strings.ReplaceAll(text, "\r\n", "\n")
 }
 
 // Keys say how to decrypt a backup.

@@ -33,6 +33,11 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 		"UTF-16":                {withPassphrase("ab"), "\xff\xfea\x00b\x00\r\x00\n\x00", true},
 		"as 0.2.0 has read BOM": {withPassphrase("\uFEFFsome words"), "\uFEFFsome words\r\n", true},
 		"random bytes":          {withPassphrase("ab\x00\xff\rc"), "ab\x00\xff\rc\n", true},
+		"as 0.8.0 has read little-endian UTF-16 without a mark": {withPassphrase("ab"), "a\x00b\x00\r\x00\n\x00", true},
+		"as 0.8.0 has read big-endian UTF-16 without a mark":    {withPassphrase("a\nb"), "\x00a\x00\r\x00b", true},
+		"as 0.8.0 has read random bytes with a CR":              {withPassphrase("\x80\n\x81"), "\x80\r\x81", true},
+		"as 0.8.0 has read random bytes with a CRLF":            {withPassphrase("\x80\n\x81"), "\x80\r\n\x81", true},
+
 		"another one":           {withPassphrase("some words"), "\uFEFFother words", false},
 		"a key with spaces":     {key.Recipient(), "\uFEFF# created\r\n " + key.String() + " \r\n", true},
 	} {

@@ -23,8 +23,8 @@ title, pad and truncate. With ls and ps, --format has these placeholders:
 
 A table is shortened to fit a terminal, unless you pass --no-trunc or -o wide. In a pipe, it is never shortened.
 
-Text files can be UTF-8 or UTF-16, and have at most 4 MiB. Whitespace around tokens, passphrases and keys is ignored.
-The data of secrets and configs is read byte for byte.
+Text files can be UTF-8, or UTF-16 with a byte order mark, and have at most 4 MiB. Whitespace around tokens,
+passphrases and keys is ignored. The data of secrets and configs is read byte for byte.
 
 Exit codes:
   0  success, including a watch that is interrupted or reaches its
