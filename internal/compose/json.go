@@ -14,24 +14,25 @@ import (
 )
 
 // checkLinkedJSON checks a file that include or extends names, if it is a .json file, and returns the warnings about it. compose-go reads
-// such a file by itself, as YAML. So the file may have only the comments that YAML knows: any other would become part of a key or a value.
+// such a file by itself, as YAML. So the file may have no comment, which would become part of a key or a value.
 func checkLinkedJSON(name string, content []byte) (warnings []string, _ error) {
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return nil, nil //nolint:nilerr // compose-go reports this fault
 	}
-	if err := checkLinkedStrings(name, text); err != nil {
-		return nil, err
-	}
 	cleaned, warnings, err := jsonvalue.CleanFile(name, text)
-	if err != nil || cleaned == text {
+	if err != nil {
 		return nil, err
 	}
-	if slices.EqualFunc(parseAll(text), parseAll(cleaned), sameNodes) {
-		return warnings, nil
+
+	// Commas are the only other thing that is cleaned, and YAML allows those.
+	withComments, without := strings.ReplaceAll(text, ",", " "), strings.ReplaceAll(cleaned, ",", " ")
+	if withComments != without {
+		line := 1 + strings.Count(text[:jsonvalue.FirstDifference(withComments, without)], "\n")
+		return nil, fmt.Errorf("%s:%d: YAML would misread this comment, and a file that include or extends names is read as YAML; remove it",
+			name, line)
 	}
-	return nil, fmt.Errorf("%s:%d: YAML would misread this comment, and a file that include or extends names is read as YAML; "+
-		`begin each comment with " #", or remove it`, name, lineOfForeignComment(text, cleaned))
+	return warnings, checkLinkedStrings(name, cleaned)
 }
 
 // checkLinkedStrings refuses JSON with a string that YAML cannot read, or reads as another one.
@@ -43,10 +44,7 @@ func checkLinkedStrings(name, text string) error {
 	if parsed := parseAll(text); parsed != nil && slices.EqualFunc(parsed, parseAll(respelled), sameNodes) {
 		return nil
 	}
-	lines, line := strings.Split(text, "\n"), 0
-	for respelledLines := strings.Split(respelled, "\n"); lines[line] == respelledLines[line]; {
-		line++
-	}
+	line := strings.Count(text[:jsonvalue.FirstDifference(text, respelled)], "\n")
 	return fmt.Errorf("%s:%d: YAML would misread a string in this line, and a file that include or extends names is read as YAML; "+
 		`write \/ as /, a surrogate pair as its character, and a control character as \uXXXX`, name, line+1)
 }
@@ -66,23 +64,4 @@ func parseAll(text string) (all []*yaml.Node) {
 
 func sameNodes(a, b *yaml.Node) bool {
 	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, sameNodes)
-}
-
-// lineOfForeignComment returns the line of the first comment that YAML does not know, or else 1. cleaned is the text with spaces in place
-// of its comments.
-func lineOfForeignComment(text, cleaned string) int {
-	cleanedLines := strings.Split(cleaned, "\n")
-	for number, line := range strings.Split(text, "\n") {
-		for i := range len(line) {
-			beginsComment := line[i] != cleanedLines[number][i] && (line[i] == '#' || line[i] == '/')
-			if !beginsComment {
-				continue
-			}
-			if followsSpace := i == 0 || line[i-1] == ' ' || line[i-1] == '\t'; line[i] == '/' || !followsSpace {
-				return number + 1
-			}
-			break // the rest of the line is a comment of YAML's
-		}
-	}
-	return 1
 }

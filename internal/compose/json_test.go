@@ -18,12 +18,9 @@ func TestJSONFiles(t *testing.T) {
 		text, warning string
 		onlyIfGiven   bool // the file is refused in include and extends
 	}{
-		{"---\n" + start + end, `web.json:1: JSON does not allow "---"`, false},
 		{start + "," + end, "web.json:2: JSON does not allow trailing commas", false},
-		{start + " # see http://example.com\n" + end, "web.json:2: JSON does not allow comments", false},
-		{"# http://example.com\n" + strings.Replace(start, "\n", "", 1) + " // c\n" + end, "web.json:1: JSON does not allow comments", true},
+		{start + " // see http://example.com\n" + end, "web.json:2: JSON does not allow comments", true},
 		{start + " /* c */" + end, "web.json:2: JSON does not allow comments", true},
-		{start + "#c\n" + end, "web.json:2: JSON does not allow comments", true},
 		{start + end + " // c", "web.json:2: JSON does not allow comments", true},
 	} {
 		for file, content := range ways {

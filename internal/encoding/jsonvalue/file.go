@@ -1,24 +1,22 @@
 package jsonvalue
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/tailscale/hujson"
 )
 
 // CleanFile prepares the text of a file for a reader that also accepts YAML. Such a reader must call it first, because YAML takes most
 // mistakes in JSON for strings. The text of a file that is not named .json is returned as it is.
 //
-// A .json file must be a sequence of JSON values. It may also have comments (#, // and /* */), trailing commas and YAML's "---". CleanFile
-// replaces these with spaces, except for a "---" that follows a value, and returns a warning for the first of each kind. Warnings and
-// errors begin with the name and the line.
+// A .json file must be a sequence of JSON values. A single value may also have comments (// and /* */) and trailing commas. CleanFile
+// replaces these with spaces, and returns a warning about the first. Warnings and errors begin with the name and the line.
 func CleanFile(name, text string) (cleaned string, warnings []string, _ error) {
 	if !strings.EqualFold(filepath.Ext(name), ".json") {
 		return text, nil, nil
@@ -26,19 +24,43 @@ func CleanFile(name, text string) (cleaned string, warnings []string, _ error) {
 	if !utf8.ValidString(text) {
 		return "", nil, fmt.Errorf("%s: the text is not valid UTF-8; save the file as UTF-8", name)
 	}
-	c := clean(text)
-	if err := checkValues(name, string(c.cleaned)); err != nil {
+	if checkValues(name, text) == nil {
+		return text, nil, nil
+	}
+
+	standard, err := hujson.Standardize([]byte(text + "\n")) // a comment must end before the file does
+	if err != nil {
+		return "", nil, notJSON(name, err)
+	}
+	cleaned = string(standard[:len(text)])
+	if err := checkValues(name, cleaned); err != nil {
 		return "", nil, err
 	}
-	for _, at := range c.separators { // without them, YAML cannot read several values
-		copy(c.cleaned[at:], documentMarker)
+
+	at := FirstDifference(text, cleaned)
+	what := "comments"
+	if text[at] == ',' {
+		what = "trailing commas"
 	}
-	byOffset := func(a, b extra) int { return cmp.Compare(c.first[a], c.first[b]) }
-	for _, what := range slices.SortedFunc(maps.Keys(c.first), byOffset) {
-		const format = "%s:%d: JSON does not allow %s; ctl reads the file anyway, but other programs may refuse it"
-		warnings = append(warnings, fmt.Sprintf(format, name, lineAt(text, c.first[what]), what))
+	const format = "%s:%d: JSON does not allow %s; ctl reads the file anyway, but other programs may refuse it"
+	return cleaned, []string{fmt.Sprintf(format, name, lineAt(text, at), what)}, nil
+}
+
+// notJSON rewords an error of package hujson, which has the line only in its text.
+func notJSON(name string, err error) error {
+	var line, column int
+	if _, noLine := fmt.Sscanf(err.Error(), "hujson: line %d, column %d:", &line, &column); noLine != nil {
+		return fmt.Errorf("%s: the file is not valid JSON: %w", name, err)
 	}
-	return string(c.cleaned), warnings, nil
+	return fmt.Errorf("%s:%d: the file is not valid JSON: %w", name, line, errors.Unwrap(err))
+}
+
+// FirstDifference returns the offset of the first byte in which two texts differ.
+func FirstDifference(a, b string) (at int) {
+	for at < min(len(a), len(b)) && a[at] == b[at] {
+		at++
+	}
+	return at
 }
 
 // checkValues fails if a text is not a sequence of JSON values.

@@ -3,12 +3,10 @@ package jsonvalue_test
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"regexp"
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
 	"holdfast/internal/encoding/jsonvalue"
@@ -19,15 +17,14 @@ func fileCases() map[string]string {
 	return map[string]string{
 		`{"a": 1}`:                        `{"a":1}`,
 		`["#", "//", "/*", ",]", "\"#"]`:  `["#","//","/*",",]","\"#"]`,
-		`["\\"] # c`:                      `["\\"] 1:comments`,
-		"[1, # \"\n2 // '\n/* a\n*/]# c":  `[1,2] 1:comments`,
-		"[1#c\n]":                         `[1] 1:comments`,
-		"[1, # c\r2]":                     `[1,2] 1:comments`,
-		"{\"a\": [\n1,],\n}":              `{"a":[1]} 2:trailing commas`,
-		"[1,\n// c\n]":                    `[1] 1:trailing commas 2:comments`,
-		"# c\n---\n-1":                    `-1 1:comments 2:"---"`,
-		"--- {}":                          `{} 1:"---"`,
-		"---\n{}\n---\n[]":                `{}---[] 1:"---"`,
+		`["\\"] // c`: `["\\"] 1:comments`,
+		"[1, // \"\n2 // '\n/* a\n*/]// c": `[1,2] 1:comments`,
+		"{\"a\": [\n1,],\n}": `{"a":[1]} 2:trailing commas`,
+		"[1,\n// c\n]": `[1] 1:trailing commas`,
+		"{}\n[]": `{}[]`,
+		"{}\n[] // c": "error in line 2",
+		"[1,\n# c\n2]": "error in line 2",
+		"---\n{}": "error in line 1",
 		"[80\n443,]":                      "error in line 2",
 		"[1/**/2]":                        "error in line 1",
 		"/*\n*/ [,]":                      "error in line 2",
@@ -40,10 +37,9 @@ func fileCases() map[string]string {
 		"[1,\n---\n2]":                    "error in line 2",
 		"---{}":                           "error in line 1",
 		" ---\n{}":                        "error in line 1",
-		"---\na: 1":                       "error in line 2",
 		`{"a": True}`:                     "error in line 1",
 		`{"url": http://example.com}`:     "error in line 1",
-		"{\"color\": #fff,\n\"size\": 1}": "error in line 2",
+		"{\"color\": #fff,\n\"size\": 1}": "error in line 1",
 	}
 }
 
@@ -96,28 +92,12 @@ func decorated(t *rapid.T, gaps []string, depth int) (plain, written string) {
 }
 
 func TestCleanFileKeepsTheValue(t *testing.T) {
-	gaps := []string{"", " ", "\n", "#\"\n", "// */ [\n", "/* \" # //\n, */", "/**/"}
+	gaps := []string{"", " ", "\n", "// */ [\n", "/* \" # //\n, */", "/**/"}
 	rapid.Check(t, func(t *rapid.T) {
 		plain, written := decorated(t, gaps, 3)
-		cleaned, _, err := jsonvalue.CleanFile("f.json", rapid.SampledFrom([]string{"", "---\n"}).Draw(t, "start")+written)
+		cleaned, _, err := jsonvalue.CleanFile("f.json", written)
 		if err != nil || !jsonvalue.Same(jsonvalue.Wrap([]byte(cleaned)), jsonvalue.Wrap([]byte(plain))) {
 			t.Fatalf("%q gives %q and %v, want %s", written, cleaned, err, plain)
-		}
-	})
-}
-
-// Earlier releases have read .json files as YAML. If a file has only the comments of YAML, its value must stay the same.
-func TestCleanFileAgreesWithYAML(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		_, written := decorated(t, []string{"", " ", "\n ", " # \"a\": [ // ,\n "}, 3)
-		written = "---\n" + written
-		cleaned, _, err := jsonvalue.CleanFile("f.json", written)
-		var got, want any
-		if err != nil || yaml.Unmarshal([]byte(written), &want) != nil || yaml.Unmarshal([]byte(cleaned), &got) != nil {
-			t.Fatalf("%q gives %q and %v, or one of them is not YAML", written, cleaned, err)
-		}
-		if !reflect.DeepEqual(got, want) {
-			t.Fatalf("%q gives %v, want %v", written, got, want)
 		}
 	})
 }

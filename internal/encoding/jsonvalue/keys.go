@@ -62,3 +62,16 @@ func unquote(quoted []byte) []byte {
 	}
 	return []byte(text)
 }
+
+// stringLength returns the length of the string at the start of a text, with its quotes.
+func stringLength(text []byte) int {
+	for i := 1; i < len(text); i++ {
+		switch text[i] {
+		case '\\':
+			i++
+		case '"':
+			return i + 1
+		}
+	}
+	return len(text)
+}

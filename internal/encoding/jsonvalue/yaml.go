@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
-	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -12,23 +11,14 @@ import (
 // ForYAML returns JSON in a spelling that a YAML parser reads as the same values. YAML parsers refuse the escape \/ and surrogate pairs,
 // and refuse or change some characters that a string of JSON may contain as they are. The result is still JSON, with the same lines.
 //
-// The text may have the extras that CleanFile allows. Any other text, such as YAML, is returned as it is.
+// Any other text, such as YAML, is returned as it is.
 func ForYAML(text string) string {
-	c := clean(text)
-	if checkValues("", string(c.cleaned)) != nil {
+	if checkValues("", text) != nil {
 		return text
 	}
-	// The second alternative skips the other escapes, so that the end of \\ does not count as the start of one.
+	// JSON has these only in strings. The second alternative skips the other escapes, so that the end of \\ does not count as the start of one.
 	suspect := regexp.MustCompile(`(?i:\\ud[89ab]..\\ud[c-f]..)|\\.|[\x{7f}-\x{9f}\x{2028}\x{2029}\x{feff}\x{fffe}\x{ffff}]`)
-	var out strings.Builder
-	done := 0
-	for _, start := range c.quoted {
-		end := start + stringLength(text[start:])
-		out.WriteString(text[done:start])
-		out.WriteString(suspect.ReplaceAllStringFunc(text[start:end], respell))
-		done = end
-	}
-	return out.String() + text[done:]
+	return suspect.ReplaceAllStringFunc(text, respell)
 }
 
 // respell returns an escape or a character of a string as both JSON and YAML read it.

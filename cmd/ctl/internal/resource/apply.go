@@ -57,7 +57,7 @@ and ambiguous numbers such as 0755 and 1_000 are refused.
 
 A directory stands for its files that end in .json, .yaml or .yml, without hidden files and subdirectories.
 
-A file that is named .json must be JSON. Comments, trailing commas and a leading "---" are accepted with a warning.`,
+A file that is named .json must be JSON. In a single value, // and /* */ comments and trailing commas cause a warning.`,
 		Example: "  ctl resource apply -f widgets.yml --dry-run\n  ctl resource apply -f widgets.yml -m 'paint them red'",
 		Args:    usage.NoArgs,
 	}
