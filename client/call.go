@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/rpc/wire"
 )
 
@@ -326,12 +327,5 @@ func fromManager(err error) bool {
 
 // wait pauses for between d/2 and 3d/2. It returns false if ctx ended.
 func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d/2 + rand.N(d))
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
+	return sleep.For(ctx, d/2+rand.N(d))
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 )
 
 // After a conflict, a transaction pauses for a random time. Its bound doubles with each attempt, between these values.
@@ -53,7 +54,7 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 		if !conflict {
 			return withLoss(ctx, err)
 		}
-		if !pause(ctx, rand.N(bounds.NextBackOff())) {
+		if !sleep.For(ctx, rand.N(bounds.NextBackOff())) {
 			return ended(ctx, "every attempt of the transaction conflicted with concurrent writes, and nothing was written")
 		}
 	}
@@ -117,16 +118,6 @@ func remove(r *api.Resource) *holdfast.Operation {
 // hasVersion returns the precondition that a resource has not changed.
 func hasVersion(r *api.Resource) *holdfast.Precondition {
 	return &holdfast.Precondition{Kind: resources, ID: r.ID, Test: &holdfast.Precondition_Version{Version: r.Meta.Version.Index}}
-}
-
-// pause waits, and returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // ended returns the error for a context that has ended.

@@ -15,6 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 )
 
 // Cache holds the items of a table in memory, and follows their changes. It always shows a whole revision, which may be a moment behind the
@@ -136,7 +137,7 @@ func (c *Cache[T]) follow(ctx context.Context, filled func()) (err error) {
 			return err
 		}
 		c.setOutage(err)
-		if !pause(ctx, retryPause) {
+		if !sleep.For(ctx, retryPause) {
 			return ended(ctx, "the cache's context has ended")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/scope"
 )
@@ -68,7 +69,7 @@ func lead(ctx context.Context, c *client.Client, item Item[published], fn func(c
 		case ctx.Err() != nil:
 			return ended(ctx, "the election has ended")
 		case mayPass:
-			pause(ctx, retryPause)
+			sleep.For(ctx, retryPause)
 		case err != nil:
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 )
@@ -118,7 +119,7 @@ func (l *lease) note(stored *api.Resource) {
 func (l *lease) keepAlive(ctx context.Context) {
 	for {
 		valid, cancel := context.WithDeadline(ctx, l.renewed.Add(l.ttl))
-		lost := !pause(valid, time.Until(l.renewed.Add(l.ttl/renewalsPerTTL))) || !l.renew(valid)
+		lost := !sleep.For(valid, time.Until(l.renewed.Add(l.ttl/renewalsPerTTL))) || !l.renew(valid)
 		cancel()
 		if lost {
 			return
@@ -131,7 +132,7 @@ func (l *lease) renew(ctx context.Context) bool {
 	for {
 		err := l.renewOnce(ctx)
 		mayPass := isTemporary(err) || errkind.Is(err, errkind.NotAllowed) // the certificate may be replaced in time
-		if !mayPass || !pause(ctx, min(retryPause, l.ttl/10)) {
+		if !mayPass || !sleep.For(ctx, min(retryPause, l.ttl/10)) {
 			return err == nil
 		}
 	}
@@ -177,7 +178,7 @@ func (l *lease) awaitRemovals(ctx context.Context) error {
 		switch {
 		case err != nil || left.Remaining == 0:
 			return err
-		case !pause(ctx, removalPause):
+		case !sleep.For(ctx, removalPause):
 			return gaveUp(ctx, "the session has ended, but the cluster is still removing its items")
 		}
 	}

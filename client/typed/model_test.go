@@ -20,6 +20,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
 )
 
@@ -61,7 +62,7 @@ func (m *model) cache(ctx context.Context, lag time.Duration, indexes ...func(st
 		for ctx.Err() == nil {
 			select {
 			case b := <-feed:
-				if lag == 0 || pause(ctx, lag) {
+				if lag == 0 || sleep.For(ctx, lag) {
 					c.apply(b)
 				}
 			case <-ctx.Done():

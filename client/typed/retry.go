@@ -8,6 +8,7 @@ import (
 
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 )
 
 // retryPause is the time between attempts while the cluster cannot be reached.
@@ -25,7 +26,7 @@ func keepTrying(ctx context.Context, try func() error) error {
 		if !isTemporary(err) {
 			return err
 		}
-		if !pause(ctx, retryPause) {
+		if !sleep.For(ctx, retryPause) {
 			return gaveUp(ctx, "gave up after this error: "+err.Error())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/schemaversion"
 )
 
@@ -94,7 +95,7 @@ func (r *rewriting[T]) step(ctx context.Context) error {
 		r.size = max(r.size/2, 1)
 	case isConflict:
 		r.size = max(r.size/2, 1)
-		if !pause(ctx, rand.N(minConflictPause)) {
+		if !sleep.For(ctx, rand.N(minConflictPause)) {
 			return ended(ctx, "concurrent writes kept changing the items that were being rewritten")
 		}
 	default:

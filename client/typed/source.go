@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
 )
 
@@ -106,7 +107,7 @@ func (c *Cache[T]) ownSource(ignoreStatus bool) Source {
 // resync returns the source that names all items of the cache at an interval.
 func (c *Cache[T]) resync(interval time.Duration) Source {
 	return Source{start: func(ctx context.Context, to sink) {
-		for pause(ctx, interval) {
+		for sleep.For(ctx, interval) {
 			for _, name := range c.names() {
 				to.add(name, initialTrigger)
 			}

@@ -12,12 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-)
-
-// These are the limits of the server. Larger files are not read completely.
-const (
-	maxSecret = 500<<10 - 1
-	maxConfig = 1000<<10 - 1
+	"holdfast/internal/model/kinds"
 )
 
 // fileMode is the default file mode of a secret or config in a container.
@@ -40,7 +35,7 @@ func (c *converter) secrets(r *holdfast.DeployRequest) error {
 		}
 		if s.Driver != "" {
 			spec.Driver = &api.Driver{Name: s.Driver, Options: s.DriverOpts}
-		} else if spec.Data, err = c.data("secrets", key, s, maxSecret); err != nil {
+		} else if spec.Data, err = c.data("secrets", key, s, kinds.SecretLimit-1); err != nil {
 			return err
 		}
 		r.Secrets = append(r.Secrets, spec)
@@ -65,7 +60,7 @@ func (c *converter) configs(r *holdfast.DeployRequest) error {
 			Annotations: api.Annotations{Name: name, Labels: c.labels(s.Labels)},
 			Templating:  templating(s),
 		}
-		if spec.Data, err = c.data("configs", key, s, maxConfig); err != nil {
+		if spec.Data, err = c.data("configs", key, s, kinds.ConfigLimit-1); err != nil {
 			return err
 		}
 		r.Configs = append(r.Configs, spec)

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"holdfast/internal/terminal/display"
 )
 
 // maxFailure limits the length of the text that Failure returns, because managers send it to each other every second.
@@ -26,8 +28,7 @@ func (s *Schedule) Failure() string {
 func (s *Schedule) setFailure(err error) {
 	var text string
 	if err != nil {
-		text = strings.ReplaceAll(err.Error(), "\n", "; ")
-		text = strings.ToValidUTF8(text[:min(len(text), maxFailure)], "")
+		text = display.CutBytes(strings.ReplaceAll(err.Error(), "\n", "; "), maxFailure, "")
 	}
 	s.failure.Store(&text)
 }

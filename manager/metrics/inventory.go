@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/servicestate"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -127,5 +127,5 @@ func stackOf(a api.Annotations) string { return labelValue(a.Labels[kinds.StackL
 
 // labelValue makes a user's text fit for a label. Prometheus refuses a value that is not valid UTF-8.
 func labelValue(text string) string {
-	return strings.ToValidUTF8(text[:min(len(text), maxLabel)], "\uFFFD")
+	return display.CutBytes(text, maxLabel, "")
 }

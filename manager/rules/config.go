@@ -3,15 +3,13 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 
-// maxConfig is the size that a config's data must stay below.
-const maxConfig = 1_024_000
-
 func configs() dataKind[*api.Config] {
 	return dataKind[*api.Config]{
-		table: store.Configs, limit: maxConfig, users: store.ByConfigID,
+		table: store.Configs, limit: kinds.ConfigLimit, users: store.ByConfigID,
 		parts: func(o *api.Config) dataParts { return configParts(&o.Spec) },
 		point: func(c *api.ContainerSpec, from, to, name string) {
 			for _, r := range c.Configs {

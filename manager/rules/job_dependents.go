@@ -69,7 +69,7 @@ func (from Source) skipOf(tx store.ReadTx, old, s *api.Service) *skip {
 	var tasks []*api.Task
 	if old != nil {
 		tasks = tasksOf(tx, old)
-		if hasDoneItsWork(old, tasks) {
+		if holdsNobodyUp(old, tasks) {
 			return nil
 		}
 	}
@@ -131,8 +131,8 @@ func isSkipped(job *api.Service) bool {
 	return skipped
 }
 
-// hasDoneItsWork reports whether a job, or a service that is meant to end, holds nobody up.
-func hasDoneItsWork(s *api.Service, tasks []*api.Task) bool {
+// holdsNobodyUp reports whether a job, or a service that is meant to end, holds nobody up.
+func holdsNobodyUp(s *api.Service, tasks []*api.Task) bool {
 	if servicespec.IsJob(&s.Spec) || wantsNoTasks(s) {
 		return isCompleted(servicespec.LastJobRun(s)) || wantsNoTasks(s)
 	}

@@ -3,15 +3,13 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 	"holdfast/manager/state/store"
 )
 
-// maxSecret is the size that a secret's data must stay below.
-const maxSecret = 512_000
-
 func secrets() dataKind[*api.Secret] {
 	return dataKind[*api.Secret]{
-		table: store.Secrets, limit: maxSecret, users: store.BySecretID,
+		table: store.Secrets, limit: kinds.SecretLimit, users: store.BySecretID,
 		parts: func(o *api.Secret) dataParts { return secretParts(&o.Spec) },
 		point: func(c *api.ContainerSpec, from, to, name string) {
 			for _, r := range c.Secrets {

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/allocator"
 	"holdfast/manager/leader"
 	"holdfast/manager/state"
@@ -258,5 +259,5 @@ func (o *Outcomes) edit(ctx context.Context, failed *api.Release, change func(*a
 }
 
 func stay(r *api.Release, why string) {
-	r.Atomic, r.Failure = false, plainText(strings.ToValidUTF8(r.Failure[:min(len(r.Failure), maxText/2)], "")+"; "+why)
+	r.Atomic, r.Failure = false, plainText(display.CutBytes(r.Failure, maxText/2, "")+"; "+why)
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -214,9 +215,5 @@ const (
 
 // plainText makes a text safe to show: short, valid UTF-8, and without NUL.
 func plainText(text string) string {
-	text = strings.ReplaceAll(strings.ToValidUTF8(text, "\uFFFD"), "\x00", "\uFFFD")
-	if len(text) > maxText {
-		text = strings.ToValidUTF8(text[:maxText], "")
-	}
-	return text
+	return display.CutBytes(strings.ReplaceAll(text, "\x00", "\uFFFD"), maxText, "")
 }

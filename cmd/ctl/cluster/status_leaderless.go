@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/terminal/cli"
 	"holdfast/internal/terminal/display"
@@ -45,20 +46,13 @@ func readStatus(ctx context.Context, env *command.Env, c *client.Client) (*holdf
 		} else if time.Since(leaderless) >= electionPatience {
 			return nil, printLeaderless(ctx, env, c, r.Members)
 		}
-		pause(ctx)
+		sleep.For(ctx, membersPoll)
 	}
 }
 
 func hasLeader(members []*holdfast.Member) bool {
 	health := clusterstate.QuorumOf(members).Health()
 	return health == clusterstate.Healthy || health == clusterstate.Degraded
-}
-
-func pause(ctx context.Context) {
-	select {
-	case <-time.After(membersPoll):
-	case <-ctx.Done(): // the next call reports it
-	}
 }
 
 var errLeaderLost = errors.New("the leader was lost")
@@ -71,7 +65,7 @@ func statusWhileLed(ctx context.Context, c *client.Client) (*holdfast.StatusResp
 	defer stop(nil)
 
 	watching.Go(func() {
-		for pause(ctx); ctx.Err() == nil; pause(ctx) {
+		for sleep.For(ctx, membersPoll); ctx.Err() == nil; sleep.For(ctx, membersPoll) {
 			r, err := c.Cluster().Members(ctx, &holdfast.MembersRequest{})
 			if err == nil && !hasLeader(r.Members) {
 				stop(errLeaderLost)

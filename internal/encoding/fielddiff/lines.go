@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/aymanbagabas/go-udiff"
+
+	"holdfast/internal/terminal/display"
 )
 
 // A reply may compare hundreds of configs, so each result is bounded.
@@ -33,7 +35,7 @@ func Lines(before, after []byte) []string {
 			return append(all[:i], fmt.Sprintf(`\ Only %d of %d lines are shown`, i, len(all)))
 		}
 		if len(line) > maxLineBytes {
-			all[i] = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
+			all[i] = display.CutBytes(line, maxLineBytes, "…")
 		}
 		size += len(all[i])
 	}

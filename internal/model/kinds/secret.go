@@ -2,6 +2,12 @@ package kinds
 
 import "holdfast/api"
 
+// The sizes that the data of a secret and of a config must stay below.
+const (
+	SecretLimit = 512_000
+	ConfigLimit = 1_024_000
+)
+
 func secret() Description[*api.Secret] {
 	return Description[*api.Secret]{
 		UniqueNames: true,

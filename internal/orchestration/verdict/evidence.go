@@ -148,7 +148,7 @@ func (e Evidence) add(found *tally, s *api.Service, t *api.Task, stay time.Durat
 	}
 
 	switch {
-	case hasStayedUp && (e.IsConfirmed == nil || e.IsConfirmed(t)), hasDoneItsWork(t):
+	case hasStayedUp && (e.IsConfirmed == nil || e.IsConfirmed(t)), isSteadyWithoutRunning(t):
 		found.steady++
 	case hasStayedUp:
 		found.waiting++
@@ -169,8 +169,8 @@ func (e Evidence) add(found *tally, s *api.Service, t *api.Task, stay time.Durat
 	}
 }
 
-// hasDoneItsWork reports whether a task has exited as it is meant to, or waits for the next run of periodic work.
-func hasDoneItsWork(t *api.Task) bool {
+// isSteadyWithoutRunning reports whether a task has exited as it is meant to, or waits for the next run of periodic work.
+func isSteadyWithoutRunning(t *api.Task) bool {
 	if task.Complete(t) {
 		return t.Spec.Restart != nil && t.Spec.Restart.Condition != api.RestartPolicy_ANY && !task.StoppedServing(t)
 	}

@@ -38,8 +38,8 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 		"as 0.8.0 has read random bytes with a CR":              {withPassphrase("\x80\n\x81"), "\x80\r\x81", true},
 		"as 0.8.0 has read random bytes with a CRLF":            {withPassphrase("\x80\n\x81"), "\x80\r\n\x81", true},
 
-		"another one":           {withPassphrase("some words"), "\uFEFFother words", false},
-		"a key with spaces":     {key.Recipient(), "\uFEFF# created\r\n " + key.String() + " \r\n", true},
+		"another one":       {withPassphrase("some words"), "\uFEFFother words", false},
+		"a key with spaces": {key.Recipient(), "\uFEFF# created\r\n " + key.String() + " \r\n", true},
 	} {
 		file := filepath.Join(t.TempDir(), "key")
 		if err := os.WriteFile(file, []byte(c.file), 0o600); err != nil {

@@ -112,20 +112,28 @@ func (p Printer) Fields(fields []Field) error {
 // Wrap returns a text as lines of at most width characters, or as one line if width is 0. The first line begins with first, and the
 // others with rest. It splits no word, and no command, since people copy that.
 func Wrap(text, first, rest string, width int) string {
-	fits := func(line string) bool { return width == 0 || utf8.RuneCountInString(line) <= width }
-	if fits(first + text) {
+	if width == 0 || utf8.RuneCountInString(first+text) <= width {
 		return first + text + "\n"
 	}
 
-	var lines []string
-	for i, word := range wordsOf(text) {
+	words := wordsOf(text)
+	for i := range words {
+		words[i] = " " + words[i]
+	}
+	return Fill(words, first, rest, width)
+}
+
+// Fill puts as many pieces into each line as fit, and at least one. A piece may begin with a space, which is dropped at the start of a line.
+func Fill(pieces []string, first, rest string, width int) string {
+	lines := []string{first}
+	for i, piece := range pieces {
 		switch last := len(lines) - 1; {
 		case i == 0:
-			lines = append(lines, first+word)
-		case fits(lines[last] + " " + word):
-			lines[last] += " " + word
+			lines[0] += strings.TrimPrefix(piece, " ")
+		case utf8.RuneCountInString(lines[last]+piece) <= width:
+			lines[last] += piece
 		default:
-			lines = append(lines, rest+word)
+			lines = append(lines, rest+strings.TrimPrefix(piece, " "))
 		}
 	}
 	return strings.Join(lines, "\n") + "\n"

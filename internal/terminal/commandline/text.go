@@ -2,8 +2,11 @@ package commandline
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"holdfast/internal/terminal/cli"
 )
 
 // Block is a part of a long help: a paragraph, an item of a list, or lines that must stay as they are.
@@ -73,26 +76,17 @@ func reflow(text string, width int) string {
 // wrap breaks a text into lines between its words. The first line begins with prefix, and the others are indented as far. The result ends
 // with a newline.
 func wrap(prefix, text string, width int) string {
-	room := width - columns(prefix)
-	var lines []string
+	var pieces []string
 	for word := range strings.FieldsSeq(text) {
 		// A word such as "type=bind,source=PATH,target=PATH" may break after a comma, if it fits on no line.
-		pieces := []string{word}
-		if columns(word) > room {
-			pieces = strings.SplitAfter(word, ",")
-		}
-
-		space := " "
-		for _, piece := range pieces {
-			if last := len(lines) - 1; last >= 0 && columns(lines[last]+space+piece) <= room {
-				lines[last] += space + piece
-			} else if piece != "" {
-				lines = append(lines, piece)
-			}
-			space = ""
+		if columns(prefix+word) > width {
+			pieces = slices.AppendSeq(pieces, strings.SplitAfterSeq(" "+word, ","))
+		} else {
+			pieces = append(pieces, " "+word)
 		}
 	}
-	return prefix + strings.Join(lines, "\n"+strings.Repeat(" ", columns(prefix))) + "\n"
+	pieces = slices.DeleteFunc(pieces, func(piece string) bool { return piece == "" })
+	return cli.Fill(pieces, prefix, strings.Repeat(" ", columns(prefix)), width)
 }
 
 func columns(text string) int { return utf8.RuneCountInString(text) }

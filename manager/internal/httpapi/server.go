@@ -21,6 +21,7 @@ import (
 	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )
@@ -145,12 +146,8 @@ func (s *Server) finish(q *request) {
 
 // pause waits for a time, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
+	if !sleep.For(ctx, d) {
 		return errWaited(ctx)
 	}
+	return nil
 }

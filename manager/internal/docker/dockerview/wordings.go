@@ -1,11 +1,13 @@
 package dockerview
 
 import (
+	"fmt"
 	"slices"
 
 	"google.golang.org/grpc/codes"
 
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/model/kinds"
 )
 
 const (
@@ -62,8 +64,8 @@ func nameWordings() []wording {
 func dataWordings() []wording {
 	const size = "{object} data must be larger than 0 and less than "
 	return []wording{
-		{"secret", "spec.data", errcode.Empty, invalid, size + "512000 bytes"},
-		{"config", "spec.data", errcode.Empty, invalid, size + "1024000 bytes"},
+		{"secret", "spec.data", errcode.Empty, invalid, fmt.Sprint(size, kinds.SecretLimit, " bytes")},
+		{"config", "spec.data", errcode.Empty, invalid, fmt.Sprint(size, kinds.ConfigLimit, " bytes")},
 		{data, "spec.data", errcode.DataTooLarge, invalid, size + "{2} bytes" + andOwn},
 		{data, "", errcode.UsedByService, invalid, "{object} '{id}' is in use by the following service: {1}"},
 		{data, "", errcode.UsedByServices, invalid, "{object} '{id}' is in use by the following services: {1}"},

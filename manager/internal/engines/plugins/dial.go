@@ -26,6 +26,7 @@ import (
 
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/rpc/connection"
+	"holdfast/internal/terminal/display"
 )
 
 // Capability is what a plugin is for, as in its manifest and in the description of a node.
@@ -153,9 +154,5 @@ func words(text string, secrets map[string]string) string {
 			text = strings.ReplaceAll(text, value, "(secret)")
 		}
 	}
-	text = strings.Join(strings.Fields(text), " ")
-	if len(text) > maxWords {
-		text = text[:maxWords] + "…"
-	}
-	return strings.ToValidUTF8(text, "")
+	return display.CutBytes(strings.Join(strings.Fields(text), " "), maxWords, "…")
 }

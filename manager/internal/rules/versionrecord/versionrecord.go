@@ -4,13 +4,13 @@ package versionrecord
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/terminal/display"
 	"holdfast/manager/state/store"
 )
 
@@ -150,8 +150,5 @@ func editRecord(s *api.Service, revision uint64, edit func(*api.VersionRecord)) 
 }
 
 func shortReason(reason string) string {
-	if len(reason) <= maxReasonBytes {
-		return reason
-	}
-	return strings.ToValidUTF8(reason[:maxReasonBytes], "") + "…"
+	return display.CutBytes(reason, maxReasonBytes, "…")
 }

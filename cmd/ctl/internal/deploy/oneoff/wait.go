@@ -11,6 +11,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/orchestration/progress"
 	"holdfast/internal/orchestration/task"
@@ -154,10 +155,8 @@ func (r *Runner) awaitStop(ctx context.Context, job *api.Service) error {
 }
 
 func pause(ctx context.Context) error {
-	select {
-	case <-time.After(pollInterval):
+	if sleep.For(ctx, pollInterval) {
 		return nil
-	case <-ctx.Done():
 	}
 
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
