@@ -71,7 +71,7 @@ linters:
         path-except: ^manager/state/store/
       - linters: [forbidigo]
         text: only commands print
-        path: ^(cmd|internal/terminal/cli|bench|examples)/
+        path: ^(cmd|internal/cli|bench|examples)/
       - linters: [forbidigo]
         text: nothing is skipped in silence
         path: ^internal/testsupport/prereq/

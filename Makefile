@@ -25,7 +25,7 @@ RELEASE ?= aa148222
 
 # Empty without git, as in an unpacked archive. sudo make install reads a checkout that another user owns.
 COMMIT ?= $(shell git -c safe.directory='$(CURDIR)' describe --always --abbrev=40 --dirty --exclude '*' 2>/dev/null)
-STAMP = -X holdfast/internal/version.commit=$(COMMIT)
+STAMP = -X holdfast/internal/host/version.commit=$(COMMIT)
 
 # The tools are rebuilt, in a new folder, when their versions, our own generators or Go change.
 TOOLS_SOURCES := tools/go.mod tools/go.sum tools/dist/go.sum $(sort $(wildcard tools/*/*.go))
@@ -118,8 +118,8 @@ check-tidy: ## Fail if the go.mod of the main module, or of a module that uses i
 check-script: export DENO_NO_UPDATE_CHECK = 1
 check-script: ## Check the types of the script of ctl ui, and lint it. Needs micromamba.
 	@./scripts/programs $(PROGRAMS) deno
-	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/ui/page/static/*.js
-	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/ui/page/static
+	$(PROGRAMS)/bin/deno check --no-config --no-remote cmd/ctl/internal/cmd/ui/page/static/*.js
+	$(PROGRAMS)/bin/deno lint --no-config cmd/ctl/internal/cmd/ui/page/static
 
 .PHONY: check-python
 check-python: ## Check the types of the example in Python, and lint it. Needs micromamba.

@@ -13,8 +13,8 @@ import (
 
 	"holdfast/api"
 	hf "holdfast/api/holdfast"
-	"holdfast/ca"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/codec"
 )
 
 // bare does the least that the others must do, and nothing else: its replies are ready, and nobody checks rights or specs. Before it

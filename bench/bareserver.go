@@ -15,9 +15,9 @@ import (
 
 	"holdfast/api"
 	hf "holdfast/api/holdfast"
-	"holdfast/ca"
-	"holdfast/internal/encoding/codec"
-	"holdfast/manager/receive"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/receive"
+	"holdfast/internal/wire/codec"
 )
 
 const (

@@ -17,11 +17,11 @@ import (
 
 	"holdfast/api"
 	hf "holdfast/api/holdfast"
-	"holdfast/ca"
 	hfclient "holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/connection"
 )
 
 // holdfast is a cluster of managers. Without controllers, nothing but the clients writes to it, as with etcd.

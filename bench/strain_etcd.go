@@ -11,7 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/wire/connection"
 )
 
 type etcdStrainer struct {

@@ -8,8 +8,8 @@ import (
 	hf "holdfast/api/holdfast"
 	hfclient "holdfast/client"
 	"holdfast/client/typed"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 const accountKind = "account"

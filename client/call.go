@@ -14,7 +14,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/host/sleep"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 const (

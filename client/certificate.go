@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/resolver/manual"
 
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 	"holdfast/internal/host/textfile"
 )
 

@@ -44,7 +44,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 const (

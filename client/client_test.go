@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire"
 )
 
 func abc() []string { return []string{"a", "b", "c"} }

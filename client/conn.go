@@ -12,7 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // conn is the connection that the generated clients use. It does the retries that the package comment describes.

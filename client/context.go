@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 type requestIDKey struct{}

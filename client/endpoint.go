@@ -17,8 +17,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/connection"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/connection"
 )
 
 const (

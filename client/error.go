@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 const (

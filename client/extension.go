@@ -11,8 +11,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/schemaversion"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // extensionAttempts limits how often a change of an extension starts again because another client has changed it.

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // callLimit ends a call that a bug would keep running forever.

@@ -19,9 +19,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/connection"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/connection"
 )
 
 // fake is a set of managers in memory. One handler answers all calls.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/clusterformat"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/clusterformat"
 )
 
 // checkFormat refuses a request with a setting that the cluster's format does not have. A leader that is not upgraded yet would accept the

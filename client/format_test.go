@@ -10,7 +10,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/wire/clusterformat"
 )
 
 // oldLeader returns a manager that accepts every write, as one that is not upgraded yet does with fields that it does not know.

@@ -13,7 +13,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // readers makes gets at a manager that is at revision 42. It answers the names "slow" only after release, and refuses the name "bad".

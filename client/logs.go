@@ -12,7 +12,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/logtail"
+	"holdfast/internal/wire/logtail"
 )
 
 // ReadLogs streams what containers print. If the logs of a node are missing, it ends with an error that names the node, after the logs of

@@ -3,7 +3,7 @@ package client
 import (
 	"sync"
 
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // senders has a gatherer for each wire.Sender that has writes in progress. Only a manager's client of itself has any.

@@ -17,7 +17,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // crowd is 20 writes at once. Managers answer the first few only after release.

@@ -1,10 +1,10 @@
 package client
 
 import (
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
 )
 
 // watchScope notices that a replaced certificate shows a watch other objects. Managers leave out what is outside of a scope, so the watch

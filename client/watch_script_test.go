@@ -8,7 +8,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // script handles the streams of a test one after another, whichever manager they reach. Each

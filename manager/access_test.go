@@ -18,13 +18,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
 	"holdfast/internal/model/id"
-	"holdfast/internal/rpc/wire"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
+	"holdfast/internal/wire"
 	"holdfast/manager"
-	"holdfast/manager/call"
 )
 
 // as returns a connection through the network with a certificate.

@@ -6,11 +6,11 @@ import (
 	"net"
 	"time"
 
-	"holdfast/ca"
+	"holdfast/internal/ca"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
-	"holdfast/manager/internal/auth/certificates"
-	"holdfast/manager/internal/member/listen"
+	"holdfast/internal/manager/auth/certificates"
+	"holdfast/internal/manager/member/listen"
 )
 
 // addressPoll is the time between two checks whether the machine still has the manager's address.

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/holdfasttest"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"holdfast/api"
-	"holdfast/ca"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 )
 

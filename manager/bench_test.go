@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 	"holdfast/manager"
 )
 

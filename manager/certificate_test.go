@@ -17,10 +17,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/ca"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"holdfast/errkind"
+	"holdfast/internal/manager/docker/dockerserver"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/server/receive"
 	"holdfast/manager/backup"
-	"holdfast/manager/internal/docker/dockerserver"
-	"holdfast/manager/internal/member/listen"
-	"holdfast/manager/receive"
 )
 
 // Config configures a manager. StateDir, Control and Remote are required; Start has defaults for the last two.

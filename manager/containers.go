@@ -7,12 +7,12 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api/holdfast"
-	"holdfast/manager/controllers"
-	"holdfast/manager/internal/engines/containerapi"
-	"holdfast/manager/internal/engines/localvolumes"
-	"holdfast/manager/internal/engines/relay"
-	"holdfast/manager/internal/engines/relay/embedded"
-	"holdfast/manager/metrics"
+	"holdfast/internal/manager/engines/containerapi"
+	"holdfast/internal/manager/engines/localvolumes"
+	"holdfast/internal/manager/engines/relay"
+	"holdfast/internal/manager/engines/relay/embedded"
+	"holdfast/internal/manager/member/metrics"
+	"holdfast/internal/manager/orchestrator"
 )
 
 // serveContainers makes the servers for exec, cp, top and stats, and for local volumes.
@@ -42,7 +42,7 @@ func (s *services) changeCopies(ctx context.Context, c *holdfast.CopiesChange) (
 	if s.calls.Leads() {
 		ctx, cancel := s.member.Node.WithLeader(ctx)
 		defer cancel()
-		return (&controllers.Server{Store: s.mode.writes}).ChangeCopies(ctx, c)
+		return (&orchestrator.Server{Store: s.mode.writes}).ChangeCopies(ctx, c)
 	}
 	plan := &holdfast.MovePlan{}
 	return plan, s.member.Proxy.Call(ctx, holdfast.Copies_ChangeCopies_FullMethodName, c, plan)

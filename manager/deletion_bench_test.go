@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 	"holdfast/manager"
 	"holdfast/manager/state/store"
 )

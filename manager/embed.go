@@ -8,7 +8,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
-	"holdfast/manager/socket"
+	"holdfast/internal/manager/server/socket"
 )
 
 // Running is a manager that runs inside this program. Its Ready says where it serves.

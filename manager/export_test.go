@@ -6,10 +6,10 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/internal/access"
-	"holdfast/manager/call"
-	"holdfast/manager/internal/auth/certificates"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/auth/certificates"
+	"holdfast/internal/manager/server/access"
+	"holdfast/internal/manager/server/call"
 	"holdfast/manager/state/store"
 )
 

@@ -7,11 +7,11 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"holdfast/ca"
-	"holdfast/manager/internal/httpapi"
-	"holdfast/manager/internal/member/listen"
-	"holdfast/manager/internal/member/peers"
-	"holdfast/manager/metrics"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/handlers/httpapi"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/member/metrics"
+	"holdfast/internal/manager/member/peers"
 	"holdfast/manager/state/store"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager"
 )
 

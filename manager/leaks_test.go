@@ -18,13 +18,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
 	"holdfast/manager"
-	"holdfast/manager/call"
 	"holdfast/manager/state/store"
 )
 

@@ -19,8 +19,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"

@@ -13,14 +13,14 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
 	"holdfast/internal/model/id"
-	"holdfast/internal/rpc/wire"
 	"holdfast/internal/testsupport/inprocess"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire"
 	"holdfast/manager"
-	"holdfast/manager/call"
 	"holdfast/manager/state/raft"
 )
 

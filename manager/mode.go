@@ -10,21 +10,21 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/manager/engines/plugins"
+	"holdfast/internal/manager/handlers/caapi"
+	"holdfast/internal/manager/handlers/objectapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/leader"
+	"holdfast/internal/manager/leader/journal"
+	"holdfast/internal/manager/member/peers"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/orchestrator/volumes"
+	"holdfast/internal/manager/swarm/handback"
+	"holdfast/internal/manager/swarm/mirror"
+	"holdfast/internal/manager/upgrade"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/internal/terminal/display"
-	"holdfast/manager/caapi"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/controllers"
-	"holdfast/manager/controllers/volumes"
-	"holdfast/manager/internal/engines/plugins"
-	"holdfast/manager/internal/journal"
-	"holdfast/manager/internal/member/peers"
-	"holdfast/manager/internal/swarm/handback"
-	"holdfast/manager/internal/swarm/mirror"
-	"holdfast/manager/internal/upgrade"
-	"holdfast/manager/leader"
-	"holdfast/manager/objectapi"
-	"holdfast/manager/stackapi"
 	"holdfast/manager/state/store"
 )
 
@@ -191,7 +191,7 @@ func (s *services) leaderTasks() []leader.Task {
 		return []leader.Task{leader.Nodes{Raft: m.Node, Store: m.Store}, s.feeder}
 	}
 	if m.Clocks.Assessment().Difference == 0 { // otherwise it is this manager's clock that is wrong, and not the stored times
-		always = append(always, &controllers.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
+		always = append(always, &orchestrator.FutureTimes{Store: m.Store, Clock: m.Clock, Doubts: m.Clocks.Doubts})
 	}
 	controls := func(t leader.Task) leader.Task {
 		return leader.While(func() bool { return m.Cluster().GetSpec().Controllers }, t)
@@ -206,12 +206,12 @@ func (s *services) leaderTasks() []leader.Task {
 		s.handBack,
 		s.expiry,
 		&leader.Deletions{Store: m.Store},
-		controllers.Holds{Store: m.Store, Clock: m.Clock},
-		controls(&controllers.Services{
+		orchestrator.Holds{Store: m.Store, Clock: m.Clock},
+		controls(&orchestrator.Services{
 			Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Distrusts: distrusts, Confirmed: s.workers.Confirmed,
 		}),
-		controls(&controllers.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock}),
-		controls(&controllers.Networks{Store: m.Store, ClusterID: m.ClusterID}),
+		controls(&orchestrator.Scheduler{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock}),
+		controls(&orchestrator.Networks{Store: m.Store, ClusterID: m.ClusterID}),
 		&volumes.Controller{
 			Store: m.Store, Driver: plugins.CSI{Dial: s.dialCSI}, Clock: m.Clock, Logger: m.Logger, Confirm: s.confirmLead,
 			ConnectedFor: s.workers.ConnectedFor, Go: s.driverCalls.Go,

@@ -5,8 +5,8 @@ import (
 
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
-	"holdfast/manager/internal/member/listen"
-	"holdfast/manager/receive"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/server/receive"
 )
 
 // keepsPort reports whether the manager chooses its own port, and must use the same one at its next start.

@@ -10,8 +10,8 @@ import (
 	gogo "github.com/gogo/protobuf/proto"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/manager/stackapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/manager/state/store"
 )
 

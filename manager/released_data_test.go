@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/manager/recovery"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/internal/recovery"
 	"holdfast/manager/state/store"
 )
 

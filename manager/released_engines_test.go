@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/ca"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/testsupport/compat"
+	"holdfast/internal/wire/connection"
 	"holdfast/manager/state/store"
 )
 

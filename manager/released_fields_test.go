@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/testsupport/compat"
+	"holdfast/internal/wire/clusterformat"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/member/statedir"
+	"holdfast/internal/manager/recovery"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/internal/member/statedir"
-	"holdfast/manager/internal/recovery"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"holdfast/api"
+	"holdfast/internal/manager/swarm/follow"
+	"holdfast/internal/manager/swarm/follow/member"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/follow"
-	"holdfast/manager/follow/member"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
 )

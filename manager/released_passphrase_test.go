@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"holdfast/errkind"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/manager/recovery"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/testsupport/compat"
-	"holdfast/manager/internal/recovery"
 )
 
 func TestReleasedBackupWithPassphrase(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
 	"holdfast/internal/model/id"
 	"holdfast/manager"
-	"holdfast/manager/call"
 )
 
 // A manager engine that was removed while it was cut off still has a manager's certificate. It is told to stop its Docker manager, and

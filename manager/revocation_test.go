@@ -15,9 +15,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 )
 

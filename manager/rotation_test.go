@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/client"
+	"holdfast/internal/ca"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager"
 	"holdfast/manager/backup"

@@ -13,16 +13,16 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
+	"holdfast/internal/manager/docker/managerengine"
+	"holdfast/internal/manager/engines/plugins"
+	"holdfast/internal/manager/engines/workers"
+	"holdfast/internal/manager/handlers/support"
+	"holdfast/internal/manager/member/identity"
+	"holdfast/internal/manager/member/incarnation"
+	"holdfast/internal/manager/member/peers"
+	"holdfast/internal/manager/swarm/handback"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/manager/internal/docker/managerengine"
-	"holdfast/manager/internal/engines/plugins"
-	"holdfast/manager/internal/engines/workers"
-	"holdfast/manager/internal/member/identity"
-	"holdfast/manager/internal/member/incarnation"
-	"holdfast/manager/internal/member/peers"
-	"holdfast/manager/internal/swarm/handback"
 	"holdfast/manager/state/store"
-	"holdfast/manager/support"
 )
 
 // component is a part of a manager that runs until its context ends, or until it has nothing left to do. An error stops the manager.

@@ -11,7 +11,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

@@ -16,10 +16,10 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/id"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager"
-	"holdfast/manager/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -10,7 +10,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

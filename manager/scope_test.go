@@ -12,11 +12,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager"
-	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
 

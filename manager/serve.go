@@ -11,43 +11,43 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
-	"holdfast/internal/access"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/ca"
+	"holdfast/internal/host/version"
+	"holdfast/internal/manager/auth/certificates"
+	"holdfast/internal/manager/auth/rights"
+	"holdfast/internal/manager/docker/managerengine"
+	"holdfast/internal/manager/docker/storedlist"
+	"holdfast/internal/manager/engines/containerapi"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/engines/plugins"
+	"holdfast/internal/manager/engines/relay"
+	"holdfast/internal/manager/engines/workers"
+	"holdfast/internal/manager/handlers/caapi"
+	"holdfast/internal/manager/handlers/clusterapi"
+	"holdfast/internal/manager/handlers/objectapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/handlers/support"
+	"holdfast/internal/manager/handlers/watchapi"
+	"holdfast/internal/manager/handlers/writeapi"
+	"holdfast/internal/manager/leader/expiry"
+	"holdfast/internal/manager/member/identity"
+	"holdfast/internal/manager/member/incarnation"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/member/metrics"
+	"holdfast/internal/manager/member/peers"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/server/access"
+	"holdfast/internal/manager/server/call"
+	"holdfast/internal/manager/server/receive"
+	"holdfast/internal/manager/swarm/handback"
+	"holdfast/internal/manager/swarm/mirror"
 	"holdfast/internal/model/id"
-	"holdfast/internal/version"
+	"holdfast/internal/wire/descriptors"
+	"holdfast/internal/wire/fielddiff"
 	"holdfast/manager/backup"
-	"holdfast/manager/caapi"
-	"holdfast/manager/call"
-	"holdfast/manager/clusterapi"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/controllers"
-	"holdfast/manager/dispatcher"
-	"holdfast/manager/internal/auth/certificates"
-	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/internal/docker/managerengine"
-	"holdfast/manager/internal/docker/storedlist"
-	"holdfast/manager/internal/engines/containerapi"
-	"holdfast/manager/internal/engines/plugins"
-	"holdfast/manager/internal/engines/relay"
-	"holdfast/manager/internal/engines/workers"
-	"holdfast/manager/internal/expiry"
-	"holdfast/manager/internal/member/identity"
-	"holdfast/manager/internal/member/incarnation"
-	"holdfast/manager/internal/member/listen"
-	"holdfast/manager/internal/member/peers"
-	"holdfast/manager/internal/swarm/handback"
-	"holdfast/manager/internal/swarm/mirror"
-	"holdfast/manager/metrics"
-	"holdfast/manager/objectapi"
-	"holdfast/manager/receive"
-	"holdfast/manager/stackapi"
 	"holdfast/manager/state/raft/transport"
 	"holdfast/manager/state/store"
-	"holdfast/manager/support"
-	"holdfast/manager/watchapi"
-	"holdfast/manager/writeapi"
 )
 
 const digestKey = 32 // bytes
@@ -134,7 +134,7 @@ func (m *Manager) serve(s *services) (err error) {
 	holdfast.RegisterIncarnationsServer(requests.Registrar(m.servers.Remote), s.guard)
 	holdfast.RegisterSessionsServer(requests.Registrar(m.servers.Remote), s.exec)
 	holdfast.RegisterRelaysServer(requests.Registrar(m.servers.Remote), relay.Host{Pool: s.relays})
-	holdfast.RegisterCopiesServer(requests.Registrar(m.servers.Remote), &controllers.Server{Store: s.mode.writes})
+	holdfast.RegisterCopiesServer(requests.Registrar(m.servers.Remote), &orchestrator.Server{Store: s.mode.writes})
 	holdfast.RegisterPluginsServer(requests.Registrar(m.servers.Remote), &plugins.Server{Dialer: s.plugins})
 	api.RegisterRaftServer(requests.Registrar(m.servers.Remote), s.feeder)
 	api.RegisterLogBrokerServer(lines.Registrar(m.servers.Remote), s.workers.Broker)
@@ -168,8 +168,8 @@ func (s *services) register(r grpc.ServiceRegistrar) {
 	api.RegisterResourceAllocatorServer(r, &dispatcher.Networks{Store: writes})
 	holdfast.RegisterWorkersServer(r, s.workers)
 	api.RegisterLogsServer(r, s.workers.Logs)
-	holdfast.RegisterPlacementServer(r, &controllers.Server{Store: writes})
-	holdfast.RegisterHomesServer(r, &controllers.Server{Store: writes})
+	holdfast.RegisterPlacementServer(r, &orchestrator.Server{Store: writes})
+	holdfast.RegisterHomesServer(r, &orchestrator.Server{Store: writes})
 	holdfast.RegisterMigrationServer(r, s.handBack)
 	holdfast.RegisterHandBacksServer(r, s.handBack)
 	holdfast.RegisterExpiryServer(r, s.expiry)

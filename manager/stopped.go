@@ -4,8 +4,8 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api"
-	"holdfast/manager/internal/member/statedir"
-	"holdfast/manager/internal/recovery"
+	"holdfast/internal/manager/member/statedir"
+	"holdfast/internal/manager/recovery"
 )
 
 // What the functions for a manager that does not run take and return.

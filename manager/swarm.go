@@ -12,10 +12,10 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/manager/internal/member/statedir"
-	"holdfast/manager/internal/swarm/handback"
-	"holdfast/manager/internal/swarm/mirror"
-	"holdfast/manager/internal/swarm/takeover"
+	"holdfast/internal/manager/member/statedir"
+	"holdfast/internal/manager/swarm/handback"
+	"holdfast/internal/manager/swarm/mirror"
+	"holdfast/internal/manager/swarm/takeover"
 )
 
 // What the functions for the way from a Docker swarm and back take.

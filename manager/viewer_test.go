@@ -11,8 +11,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 )
 

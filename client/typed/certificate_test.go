@@ -11,10 +11,10 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 )
 
 // issue writes a new certificate to a file, and returns its serial number.

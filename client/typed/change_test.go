@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 func TestChangeIsOfStatus(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // Fences returns the preconditions that hold for as long as the sessions and leaderships in a context last. Tables add them to their

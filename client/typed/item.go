@@ -13,8 +13,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // Item is a value with its name.

@@ -11,7 +11,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
 )
 
 // Lead takes part in the election with a name, and runs fn while this process is the leader. It returns fn's result, or an error when ctx

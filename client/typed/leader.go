@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
 )
 
 // candidate is the value of the item of a leadership.

@@ -11,7 +11,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // merge applies the difference between two encodings of a Go value, before and after, to the stored JSON from which it was decoded.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // An element of an array has no identity but its content. This file finds out which stored element each new one is, so that the fields

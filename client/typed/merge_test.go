@@ -8,7 +8,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 type part struct {

@@ -19,9 +19,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // model stands for the managers in a bubble of testing/synctest. It has one table, whose values are strings, and follows the rules of

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // header returns the value that the managers would see for a header of a call with ctx, or "".

@@ -21,9 +21,9 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/connection"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/connection"
 	"holdfast/manager"
 )
 

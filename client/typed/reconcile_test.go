@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // offline returns a cache that follows no cluster. Its index has each value.

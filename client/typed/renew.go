@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
+	"holdfast/internal/wire"
 )
 
 // Renew starts the time to live of an item again. That creates no revision, and is no part of a transaction. It fails with errkind.NotFound

@@ -8,9 +8,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/schemaversion"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // A batch of Rewrite ends at either limit. Its last item can exceed the bytes, which still fits into a transaction.

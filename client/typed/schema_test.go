@@ -12,7 +12,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 	"holdfast/test/testcluster"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/scope"
+	"holdfast/internal/ca"
+	"holdfast/internal/model/scope"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

@@ -13,7 +13,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
 )
 
 // closeTimeout limits how long a session tries to remove its items. If it cannot, they expire.

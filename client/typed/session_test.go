@@ -17,7 +17,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 )
 
 func (f *fixture) session() *typed.Session {

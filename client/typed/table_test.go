@@ -18,7 +18,7 @@ import (
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 	"holdfast/manager"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // ctl runs a command in this process.

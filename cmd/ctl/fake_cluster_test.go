@@ -10,9 +10,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/clusterformat"
 )
 
 // present is the revision that Status and Compact report, regardless of changes.

@@ -7,7 +7,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/wire/clusterformat"
 )
 
 // newFake returns a manager of a cluster with three members, two of which have the same hostname.

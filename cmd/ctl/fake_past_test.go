@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/wire/descriptors"
+	"holdfast/internal/wire/fielddiff"
 )
 
 // past is the change log of the fake.

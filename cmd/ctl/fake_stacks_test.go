@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // defaultHistory is the number of releases that are kept by default.

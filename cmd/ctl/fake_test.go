@@ -15,11 +15,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
 	"holdfast/internal/model/id"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
 )
 
 // fake is an in-memory manager for tests of ctl's requests and output. It does not validate anything. IDs and times are

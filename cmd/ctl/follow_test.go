@@ -7,9 +7,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"holdfast/manager/follow"
-	"holdfast/manager/follow/followtest"
-	"holdfast/manager/stackapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/swarm/follow"
+	"holdfast/internal/manager/swarm/follow/followtest"
 )
 
 type swarmKey struct{}

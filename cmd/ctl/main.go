@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"time"
 
+	"holdfast/cmd/ctl/internal/cmd/lock"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/lock"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/cmd/ctl/internal/root/complete"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 func main() {

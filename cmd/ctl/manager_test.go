@@ -17,22 +17,22 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/manager/handlers/objectapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/handlers/watchapi"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/swarm/follow"
+	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/testsupport/registrytest"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/manager/backup"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/controllers"
-	"holdfast/manager/follow"
-	"holdfast/manager/objectapi"
-	"holdfast/manager/rules"
-	"holdfast/manager/stackapi"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
-	"holdfast/manager/watchapi"
 )
 
 // TestManagerScripts runs the scripts in testdata/manager against the real services of a manager, with a store that
@@ -318,7 +318,7 @@ func serve(s *follow.Store, socket string) (stop func(), err error) {
 			return nil
 		}))
 	api.RegisterControlServer(server, controlapi.New(s, committed{s.MemoryStore}))
-	holdfast.RegisterHomesServer(server, &controllers.Server{Store: s})
+	holdfast.RegisterHomesServer(server, &orchestrator.Server{Store: s})
 	holdfast.RegisterObjectsServer(server, objectapi.New(s, committed{s.MemoryStore}, files))
 	holdfast.RegisterStacksServer(server, stackapi.New(stackapi.Config{Store: s, Reader: committed{s.MemoryStore}, Files: files}))
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{

@@ -39,7 +39,7 @@ func TestReleasedJSONFields(t *testing.T) {
 		}
 		return nil
 	}
-	for _, dir := range []string{".", "../../internal/version"} {
+	for _, dir := range []string{".", "../../internal/host/version"} {
 		if err := filepath.WalkDir(dir, visit); err != nil {
 			t.Fatal(err)
 		}

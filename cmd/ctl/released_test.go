@@ -13,7 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/manager"
 )

@@ -12,7 +12,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/test/managertest"
 )

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 	"holdfast/manager"
 )
 

@@ -9,8 +9,8 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api"
-	"holdfast/internal/terminal/cli"
-	"holdfast/manager/follow"
+	"holdfast/internal/cli"
+	"holdfast/internal/manager/swarm/follow"
 	"holdfast/manager/state/store/storetest"
 )
 

@@ -14,11 +14,11 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/managerd/internal/devcluster"
 	"holdfast/errkind"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/manager/server/receive"
 	"holdfast/manager"
-	"holdfast/manager/receive"
 )
 
 const devHelp = `Run a cluster on this machine, to try Holdfast. It needs neither root nor flags, and ctl finds it automatically.

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"holdfast/cmd/managerd/internal/devcluster"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/display"
 )
 
 // devCluster runs several managers, each in a process of its own.

@@ -7,15 +7,15 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/manager/swarm/follow"
+	"holdfast/internal/manager/swarm/follow/swarmdir"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/secretenv"
-	"holdfast/internal/recovery/backupfile"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
-	"holdfast/manager/follow"
-	"holdfast/manager/follow/swarmdir"
 )
 
 // exportCommand returns the command that makes the directory of a Docker swarm's manager from a backup.

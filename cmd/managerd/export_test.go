@@ -13,10 +13,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/swarm/follow"
+	"holdfast/internal/manager/swarm/follow/swarmdir"
 	"holdfast/manager/backup"
-	"holdfast/manager/follow"
-	"holdfast/manager/follow/swarmdir"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

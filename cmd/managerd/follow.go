@@ -13,11 +13,11 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/manager/swarm/follow/member"
 	"holdfast/manager"
-	"holdfast/manager/follow/member"
 )
 
 // defaultFollowRemote leaves port 2377 to an engine on the same machine, and port 2378 to a takeover.

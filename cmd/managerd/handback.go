@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api/holdfast"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/internal/recovery/backupfile"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/api"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 )
 

@@ -11,13 +11,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/manager/swarm/follow/swarmdir"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
-	"holdfast/manager/follow/swarmdir"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire/descriptors"
 )
 
 // inspectCommand returns the command that shows what a manager of a Docker swarm has on disk.

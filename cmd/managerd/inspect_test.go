@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/manager/follow/swarmdir"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/swarm/follow/swarmdir"
 )
 
 func TestInspectSwarm(t *testing.T) {

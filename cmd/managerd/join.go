@@ -5,8 +5,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli/commandline"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/commandline"
 	"holdfast/manager"
 )
 

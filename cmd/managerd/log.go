@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
-	"holdfast/manager/support"
+	"holdfast/internal/cli"
+	"holdfast/internal/manager/handlers/support"
 )
 
 // logger returns the logger that the flags describe. It has its support.Log from the start, so that the lines of this program and of

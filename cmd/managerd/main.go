@@ -29,8 +29,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
 )
 
 func main() {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
 	"holdfast/manager"
 )
 

@@ -19,7 +19,7 @@ import (
 	"holdfast/manager"
 )
 
-const format1Fixtures = "../../internal/recovery/format1/testdata/"
+const format1Fixtures = "../../internal/manager/upgrade/format1/testdata/"
 
 func noError(t *testing.T, err error) {
 	t.Helper()

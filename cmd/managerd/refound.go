@@ -13,15 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/manual"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/recovery/backupfile"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
-	"holdfast/internal/terminal/manual"
 	"holdfast/manager"
 )
 

@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
 	"holdfast/manager"
 )
 

@@ -13,14 +13,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/duration"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/recovery/backupfile"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/duration"
-	"holdfast/internal/version"
+	"holdfast/internal/host/version"
+	"holdfast/internal/manager/server/receive"
+	"holdfast/internal/model/backupfile"
 	"holdfast/manager"
 	"holdfast/manager/backup"
-	"holdfast/manager/receive"
 	"holdfast/manager/state/raft"
 )
 

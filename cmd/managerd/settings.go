@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/terminal/display"
 	"holdfast/manager"
 )
 

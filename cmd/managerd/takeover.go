@@ -15,14 +15,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
-	"holdfast/internal/recovery/backupfile"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/manager/swarm/follow/member"
+	"holdfast/internal/model/backupfile"
 	"holdfast/manager"
-	"holdfast/manager/follow/member"
 )
 
 // defaultTakeOverRemote leaves port 2377 to the engine on the same machine.

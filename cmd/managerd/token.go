@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/host/textfile"
-	"holdfast/internal/terminal/cli"
 )
 
 // readToken returns the token of a flag, or that in the file of FLAG-file, where "-" is the standard input. Space around it does not count.

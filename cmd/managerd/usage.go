@@ -1,6 +1,6 @@
 package main
 
-import "holdfast/internal/terminal/commandline"
+import "holdfast/internal/cli/commandline"
 
 // layout says under which titles the help lists the commands. A command that is missing here is listed under "Other commands".
 func layout() commandline.Layout {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"holdfast/errkind"
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli/commandline"
 	"holdfast/manager"
 )
 

@@ -3,8 +3,8 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/terminal/commandline"
-	"holdfast/internal/version"
+	"holdfast/internal/cli/commandline"
+	"holdfast/internal/host/version"
 )
 
 // versionCommand returns the command that prints the same as --version.

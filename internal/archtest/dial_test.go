@@ -28,7 +28,7 @@ func TestOnlyPackageConnectionCreatesGRPCClients(t *testing.T) {
 				found = append(found, grpcDials(t, filepath.Join(dir, name))...)
 			}
 		}
-		switch allowed := pkg.path == "internal/rpc/connection"; {
+		switch allowed := pkg.path == "internal/wire/connection"; {
 		case allowed && len(found) != 1:
 			t.Errorf("%s must create gRPC clients in one place, and does at %v", pkg.path, found)
 		case !allowed && len(found) > 0:

@@ -12,7 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/schema"
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/encoding/yamlhint"
+	"holdfast/internal/cli/yamlhint"
 )
 
 // The functions in this file find the cause of errors in which compose-go names no key, or a wrong one. They run only after loading

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/testsupport/testinput"
+	"holdfast/internal/wire/descriptors"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

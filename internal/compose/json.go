@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/host/textfile"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // checkLinkedJSON checks a file that include or extends names, if it is a .json file, and returns the warnings about it. compose-go reads

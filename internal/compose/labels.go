@@ -2,8 +2,8 @@ package compose
 
 import (
 	"holdfast/api"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/servicelabel"
+	"holdfast/internal/model/orchestration/specwarn"
 )
 
 // serviceLabels applies the holdfast.* labels in deploy.labels. The managers do that, too, but a file is checked and compared without them.

@@ -30,9 +30,9 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/textfile"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // Options select what Load reads.

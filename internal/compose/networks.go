@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/specwarn"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/constraint"
+	"holdfast/internal/model/orchestration/constraint"
 )
 
 func placement(f *firstError, path string, p types.Placement) *api.Placement {

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"holdfast/internal/encoding/yamlhint"
+	"holdfast/internal/cli/yamlhint"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"holdfast/internal/orchestration/servicelabel"
+	"holdfast/internal/model/orchestration/servicelabel"
 	"holdfast/internal/testsupport/manualtest"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/schedule"
+	"holdfast/internal/model/orchestration/servicelabel"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/schedule"
-	"holdfast/internal/orchestration/servicelabel"
 )
 
 // The labels of swarm-cronjob, a program that starts services of Docker's swarm on a schedule.

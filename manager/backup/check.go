@@ -10,7 +10,7 @@ import (
 
 	"filippo.io/age"
 
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // maxFailure limits the length of the text that Failure returns, because managers send it to each other every second.

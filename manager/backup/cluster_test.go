@@ -14,7 +14,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
 	"holdfast/manager/state/store"

@@ -6,7 +6,7 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/model/backupfile"
 	"holdfast/manager/state"
 )
 

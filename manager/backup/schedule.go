@@ -16,7 +16,7 @@ import (
 
 	"filippo.io/age"
 
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/model/backupfile"
 	"holdfast/manager/state/store"
 )
 

@@ -16,7 +16,7 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/model/backupfile"
 	"holdfast/manager/backup"
 	"holdfast/manager/state/store/storetest"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/server/query"
 	"holdfast/manager/state/store"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/query"
 	"holdfast/manager/state/store"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/server/query"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

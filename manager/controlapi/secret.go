@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"holdfast/api"
-	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/auth/rights"
+	"holdfast/internal/manager/rules"
 	"holdfast/manager/state/store"
 )
 

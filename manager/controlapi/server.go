@@ -7,12 +7,12 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/protofield"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/rules/downnodes"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/internal/nodes/downnodes"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
+	"holdfast/internal/wire/protofield"
 	"holdfast/manager/state/store"
 )
 

@@ -5,10 +5,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/manager/auth/rights"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

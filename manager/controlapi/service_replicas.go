@@ -3,7 +3,7 @@ package controlapi
 import (
 	"sync/atomic"
 
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/call"
-	"holdfast/manager/internal/auth/rights"
-	"holdfast/manager/internal/nodes/downnodes"
-	"holdfast/manager/internal/rules/quota"
+	"holdfast/internal/manager/auth/rights"
+	"holdfast/internal/manager/rules/downnodes"
+	"holdfast/internal/manager/rules/quota"
+	"holdfast/internal/manager/server/call"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

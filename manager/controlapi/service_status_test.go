@@ -10,9 +10,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

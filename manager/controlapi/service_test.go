@@ -6,7 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/rpc/wire"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/internal/testsupport/inprocess"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/manager"
 )
 

@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/rules/downnodes"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/internal/nodes/downnodes"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/errcode"
-	"holdfast/manager/query"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

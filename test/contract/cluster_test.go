@@ -13,10 +13,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/holdfasttest"
+	"holdfast/internal/ca"
 	"holdfast/manager"
 	"holdfast/test/testcluster"
 )

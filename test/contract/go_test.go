@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/client"
 	"holdfast/client/typed"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 )
 
 // goDoor uses tables, wherever they can express a request.

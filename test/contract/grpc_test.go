@@ -11,13 +11,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/ca"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 const resources = holdfast.Kind_KIND_RESOURCE

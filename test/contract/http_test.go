@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/ca"
 	"holdfast/errkind"
+	"holdfast/internal/ca"
 )
 
 type object = map[string]any

@@ -14,14 +14,14 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/leader"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/controllers"
-	"holdfast/manager/dispatcher"
-	"holdfast/manager/leader"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 	"holdfast/test/differential/world"
@@ -109,8 +109,8 @@ func (m *managers) elect() {
 	m.running.Go(func() {
 		leader.Run(ctx, m.store, logger,
 			inTurn{m.workers.Load(), 1},
-			inTurn{&controllers.Services{Store: m.store, ClusterID: clusterID, Clock: time.Now}, 2},
-			inTurn{&controllers.Scheduler{Store: m.store, ClusterID: clusterID, Clock: time.Now}, 3})
+			inTurn{&orchestrator.Services{Store: m.store, ClusterID: clusterID, Clock: time.Now}, 2},
+			inTurn{&orchestrator.Scheduler{Store: m.store, ClusterID: clusterID, Clock: time.Now}, 3})
 	})
 }
 

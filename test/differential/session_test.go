@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/manager/call"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
 	"holdfast/manager/state/store"
 	"holdfast/test/differential/world"
 )

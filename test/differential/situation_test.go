@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/test/differential/world"
 )
 

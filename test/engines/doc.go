@@ -82,7 +82,7 @@
 // The test compares the objects, errors and events field by field. Only the differences in allowedDifferences are allowed, and
 // docs/reference/differences.md must describe each of them.
 //
-// manager/internal/docker/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or
+// internal/manager/docker/dockerview makes Docker's error messages from the codes in internal/model/errcode. Run this test after you add or
 // change a code.
 //
 // # Recorded answers

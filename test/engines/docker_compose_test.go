@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/testsupport/testinput"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/test/testcluster"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/manager/swarm/follow"
 	"holdfast/manager/backup"
-	"holdfast/manager/follow"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 	"holdfast/test/testcluster"

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/test/testcluster"
 )
 

@@ -18,9 +18,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/ca"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire/codec"
 	"holdfast/test/testcluster"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // replaceAll forces an update, and returns the containers that it has stopped, and when it began.

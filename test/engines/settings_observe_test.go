@@ -12,8 +12,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 func (x *trial) service() *api.Service {

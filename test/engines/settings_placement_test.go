@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // runsUntilChanged returns the check of a row whose second value no task can run with.

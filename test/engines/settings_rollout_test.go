@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // rolloutKind is "update" or "rollback". Both have the same settings.

@@ -8,8 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/task"
 )
 
 func serviceSettings() []settingGroup {

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"holdfast/internal/encoding/descriptors"
 	"holdfast/internal/model/servicespec"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire/descriptors"
 )
 
 // setting is a row of the table. It is tried in two rounds: a service is created with the first value of each pick, and is then changed to

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"holdfast/api"
-	"holdfast/manager/dockerapi/convert"
+	"holdfast/internal/model/convert"
 	"holdfast/test/testcluster"
 )
 

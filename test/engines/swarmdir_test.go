@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"holdfast/api"
+	"holdfast/internal/manager/swarm/follow/swarmdir"
 	"holdfast/internal/testsupport/prereq"
-	"holdfast/manager/follow/swarmdir"
 	"holdfast/test/testcluster"
 )
 

@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/wire/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )

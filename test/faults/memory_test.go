@@ -13,7 +13,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 	"holdfast/test/testcluster"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/test/testcluster"
 )
 

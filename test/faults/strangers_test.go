@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/codec"
 	"holdfast/test/testcluster"
 )
 

@@ -21,7 +21,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/model/backupfile"
 	"holdfast/test/testcluster"
 )
 

@@ -12,8 +12,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/testsupport/prereq"
+	"holdfast/internal/wire/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/internal/encoding/clusterformat"
-	"holdfast/internal/recovery/backupfile"
+	"holdfast/internal/ca"
+	"holdfast/internal/host/version"
+	"holdfast/internal/model/backupfile"
 	"holdfast/internal/testsupport/prereq"
-	"holdfast/internal/version"
+	"holdfast/internal/wire/clusterformat"
 	"holdfast/manager/state/store"
 	"holdfast/test/testcluster"
 )

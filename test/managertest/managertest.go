@@ -22,16 +22,16 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/internal/encoding/descriptors"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/leader"
+	"holdfast/internal/manager/member/metrics"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/controllers"
-	"holdfast/manager/dispatcher"
-	"holdfast/manager/leader"
-	"holdfast/manager/metrics"
-	"holdfast/manager/rules"
-	"holdfast/manager/stackapi"
+	"holdfast/internal/wire/descriptors"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -204,10 +204,10 @@ func (m *Manager) Elect() {
 		workers,
 		&leader.Deletions{Store: m.store},
 		&stackapi.Recorder{Store: m.store, Clock: m.now},
-		&controllers.FutureTimes{Store: m.store, Clock: m.now},
-		&controllers.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},
-		&controllers.Scheduler{Store: m.store, ClusterID: ClusterID, Clock: m.now},
-		&controllers.Networks{Store: m.store, ClusterID: ClusterID},
+		&orchestrator.FutureTimes{Store: m.store, Clock: m.now},
+		&orchestrator.Services{Store: m.store, ClusterID: ClusterID, Clock: m.now, Confirmed: workers.Confirmed},
+		&orchestrator.Scheduler{Store: m.store, ClusterID: ClusterID, Clock: m.now},
+		&orchestrator.Networks{Store: m.store, ClusterID: ClusterID},
 		&stackapi.Outcomes{Stacks: p.stacks, Store: m.store, Clock: m.now, Confirmed: workers.Confirmed},
 	}
 	term, end := context.WithCancel(p.ctx)

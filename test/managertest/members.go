@@ -7,11 +7,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/manager/leader"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/manager/rules/allocator"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/id"
-	"holdfast/manager/allocator"
-	"holdfast/manager/leader"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

@@ -14,21 +14,21 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/client"
-	"holdfast/internal/access"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/wire"
-	"holdfast/manager/call"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/docker/dockerapi"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/handlers/objectapi"
+	"holdfast/internal/manager/handlers/stackapi"
+	"holdfast/internal/manager/handlers/watchapi"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/manager/server/access"
+	"holdfast/internal/manager/server/call"
+	"holdfast/internal/manager/server/socket"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/codec"
 	"holdfast/manager/controlapi"
-	"holdfast/manager/controllers"
-	"holdfast/manager/dispatcher"
-	"holdfast/manager/dockerapi"
-	"holdfast/manager/objectapi"
-	"holdfast/manager/socket"
-	"holdfast/manager/stackapi"
 	"holdfast/manager/state/store"
-	"holdfast/manager/watchapi"
 )
 
 // reader implements query.Reader.
@@ -64,8 +64,8 @@ func (m *Manager) serve(p *process) {
 	api.RegisterControlServer(server, controlapi.New(m.store, reads))
 	holdfast.RegisterObjectsServer(server, objectapi.New(m.store, reads, m.files))
 	holdfast.RegisterClusterServer(server, cluster{store: m.store})
-	holdfast.RegisterPlacementServer(server, &controllers.Server{Store: m.store})
-	holdfast.RegisterHomesServer(server, &controllers.Server{Store: m.store})
+	holdfast.RegisterPlacementServer(server, &orchestrator.Server{Store: m.store})
+	holdfast.RegisterHomesServer(server, &orchestrator.Server{Store: m.store})
 	holdfast.RegisterStacksServer(server, p.stacks)
 	holdfast.RegisterStopsServer(server, p.stacks)
 	holdfast.RegisterWatchServer(server, watchapi.New(watchapi.Config{Store: m.store, Reader: reads, HasLeader: yes}))

@@ -9,9 +9,9 @@ import (
 	"google.golang.org/grpc"
 
 	"holdfast/api"
-	"holdfast/ca"
-	"holdfast/manager/call"
-	"holdfast/manager/dispatcher"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/server/call"
 )
 
 // Session is an engine's connection to the manager.

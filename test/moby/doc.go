@@ -1,4 +1,4 @@
-// Package moby compares manager/dockerapi/convert with the conversion in Docker's engine:
+// Package moby compares internal/model/convert with the conversion in Docker's engine:
 //
 //	go -C test/moby test -count=1 ./...
 //

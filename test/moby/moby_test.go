@@ -19,7 +19,7 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
-	"holdfast/manager/dockerapi/convert"
+	"holdfast/internal/model/convert"
 )
 
 // deliberate lists where we differ from the engine.
@@ -118,7 +118,7 @@ func (o *oracle) fullObjects(t *testing.T, f filler) {
 
 func (o *oracle) recorded(t *testing.T) {
 	write := regexp.MustCompile(`/(services|nodes|secrets|configs|networks|swarm)/(create|([^/]+/)?update)`)
-	for _, file := range []string{"testdata/cli-28.2.2", "testdata/cli-others", "testdata/sdks", "../../manager/dockerapi/testdata/edges"} {
+	for _, file := range []string{"testdata/cli-28.2.2", "testdata/cli-others", "testdata/sdks", "../../internal/manager/docker/dockerapi/testdata/edges"} {
 		text, err := os.ReadFile(file + ".jsonl")
 		check(t, err)
 		compared := 0

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/task"
 	"holdfast/internal/testsupport/prereq"
 	"holdfast/manager/state/store"
 )

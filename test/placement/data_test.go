@@ -13,9 +13,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/controllers"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 
@@ -88,7 +88,7 @@ func (w *world) chooseHome(s *api.Service) {
 }
 
 func (w *world) sendChoice(s *api.Service, r *holdfast.ChooseHomeRequest) {
-	reply, err := (&controllers.Server{Store: w.store}).ChooseHome(context.Background(), r)
+	reply, err := (&orchestrator.Server{Store: w.store}).ChooseHome(context.Background(), r)
 	w.tracef("a user decides %v: %v, %v", r, reply, err)
 	if err != nil && !errkind.Is(err, errkind.Refused) && !errkind.Is(err, errkind.NotFound) {
 		w.fail("a decision is carried out or refused: %v", err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/servicespec"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

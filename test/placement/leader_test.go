@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/manager/controllers"
-	"holdfast/manager/dispatcher"
-	"holdfast/manager/leader"
+	"holdfast/internal/manager/engines/dispatcher"
+	"holdfast/internal/manager/leader"
+	"holdfast/internal/manager/orchestrator"
 	"holdfast/manager/state/store"
 )
 
@@ -36,10 +36,10 @@ func (w *world) elect() {
 	w.tracef("a new leader, which is %d revisions behind", l.behind)
 	l.reports = &dispatcher.Leader{Store: l, ClusterID: clusterID, Clock: w.clock}
 	for _, t := range []leader.Task{
-		&controllers.Services{Store: l, ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts},
-		&controllers.Scheduler{Store: l, ClusterID: clusterID, Clock: w.clock},
-		&controllers.FutureTimes{Store: l, Clock: w.clock, Doubts: w.distrusts},
-		&controllers.Networks{Store: l, ClusterID: clusterID}, l.reports,
+		&orchestrator.Services{Store: l, ClusterID: clusterID, Clock: w.clock, Distrusts: w.distrusts},
+		&orchestrator.Scheduler{Store: l, ClusterID: clusterID, Clock: w.clock},
+		&orchestrator.FutureTimes{Store: l, Clock: w.clock, Doubts: w.distrusts},
+		&orchestrator.Networks{Store: l, ClusterID: clusterID}, l.reports,
 	} {
 		l.tasks = append(l.tasks, &job{task: t, all: true, seen: l.Root().Revision()})
 	}

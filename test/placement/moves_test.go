@@ -7,14 +7,14 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/controllers"
+	"holdfast/internal/manager/orchestrator"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 
 // rebalance lets a user ask for it.
 func (w *world) rebalance(s *api.Service, dryRun bool) *holdfast.ServiceBalance {
-	server := controllers.Server{Store: w.store}
+	server := orchestrator.Server{Store: w.store}
 	r, err := server.Rebalance(context.Background(), &holdfast.RebalanceRequest{ServiceIDs: []string{s.ID}, DryRun: dryRun})
 	if err != nil {
 		w.fail("rebalance %s: %v", s.Spec.Annotations.Name, err)

@@ -96,7 +96,7 @@ func volumeMutants() []mutant {
 	const v = "controllers/volumes/"
 	return []mutant{
 		{
-			"a restore trusts the stored attachments", "manager/rules/volume.go",
+			"a restore trusts the stored attachments", "internal/manager/rules/volume.go",
 			"	if !ManagesVolumes(tx) {\n		return nil, nil", "	if MUTANT || !ManagesVolumes(tx) {\n		return nil, nil",
 		},
 		{

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
 	"holdfast/manager/state/store"
 )
 

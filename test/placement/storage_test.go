@@ -13,9 +13,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/manager/orchestrator/volumes"
 	"holdfast/internal/model/clustervolume"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/controllers/volumes"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 

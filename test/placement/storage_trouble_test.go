@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/manager/rules"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
-	"holdfast/manager/rules"
 	"holdfast/manager/state/store"
 )
 

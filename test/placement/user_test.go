@@ -8,8 +8,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/manager/state/store"
 )
 

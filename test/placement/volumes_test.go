@@ -9,9 +9,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/orchestration/task"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
+	"holdfast/internal/model/orchestration/servicelabel"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/manager/rules"
+	"holdfast/internal/manager/rules"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
 )

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // client does one operation after another, each at a random member.

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/grpc/metadata"
 
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // startFaults schedules the faults of machines and the network until the run ends.

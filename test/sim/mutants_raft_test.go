@@ -215,7 +215,7 @@ var callMutants = []mutant{
 		name: "forwarded-twice", seed: 1,
 		wrong: "a call with an unknown outcome is forwarded again, as a new request",
 		edits: []testcluster.Edit{{
-			File: "manager/proxy/proxy.go",
+			File: "internal/manager/server/proxy/proxy.go",
 			Old:  "	return reply, err\n",
 			New: `
 			if planted.Has("forwarded-twice") && errkind.Is(err, errkind.UnknownOutcome) {
@@ -231,7 +231,7 @@ var callMutants = []mutant{
 		name: "min-read", seed: 3,
 		wrong: "a read does not wait for the minimum revision that it asks for",
 		edits: []testcluster.Edit{{
-			File: "manager/call/reader.go",
+			File: "internal/manager/server/call/reader.go",
 			Old:  `return r.Store.Root().Revision() >= revision`,
 			New:  `return r.Store.Root().Revision() >= revision || planted.Has("min-read")`,
 		}},
@@ -240,7 +240,7 @@ var callMutants = []mutant{
 		name: "at-read", seed: 3,
 		wrong: "a read at a revision is answered before the member has caught up",
 		edits: []testcluster.Edit{{
-			File: "manager/call/reader.go",
+			File: "internal/manager/server/call/reader.go",
 			Old:  "	err := r.Node.ReadIndex(ctx)\n	isLeaderless",
 			New: `
 			if planted.Has("at-read") {

@@ -19,12 +19,12 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/manager/call"
-	"holdfast/manager/proxy"
-	"holdfast/manager/socket"
+	"holdfast/internal/ca"
+	"holdfast/internal/manager/server/call"
+	"holdfast/internal/manager/server/proxy"
+	"holdfast/internal/manager/server/socket"
+	"holdfast/internal/wire/codec"
 	"holdfast/manager/state"
 )
 

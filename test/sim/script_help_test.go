@@ -16,7 +16,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager/state"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager/state/raft"
 	"holdfast/manager/state/store"
 )

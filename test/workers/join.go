@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"holdfast/api"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/codec"
 )
 
 // The names that an engine expects in the certificate of a manager, before and after it has a certificate of its own.

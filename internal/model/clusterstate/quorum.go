@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // Health says in one word how the managers are doing. The values are part of ctl's JSON.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // QuotaUse returns a sentence that says how much of a quota is in use.

@@ -1,6 +1,6 @@
 // Package errcode lists the errors that programs must be able to tell apart, such as those for which Docker has words of its own. Each has
 // a code and arguments, which cross gRPC with the error. Holdfast's message is made from them here, and Docker's in
-// manager/internal/docker/dockerview. So either can be reworded without a change to the other.
+// internal/manager/docker/dockerview. So either can be reworded without a change to the other.
 //
 //	return errcode.MountedTwice.At(path+".target", m.Target)
 //

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // FieldHeld is the field with what only one object can have: addresses in networks, and the IDs of VXLANs.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/scope"
+	"holdfast/internal/model/scope"
 )
 
 // MayBeFence reports whether a resource expires, and is of a kind in which clients keep their sessions and leaderships. It is false for

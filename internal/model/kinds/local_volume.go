@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/clusterformat"
+	"holdfast/internal/wire/clusterformat"
 )
 
 // FieldCopying has the value "true" while a local volume is being copied.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 func network() Description[*api.Network] {

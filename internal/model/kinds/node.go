@@ -2,8 +2,8 @@ package kinds
 
 import (
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/hostaddr"
-	"holdfast/internal/terminal/display"
 )
 
 func node() Description[*api.Node] {

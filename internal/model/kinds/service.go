@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/terminal/display"
 )
 
 func service() Description[*api.Service] {

@@ -9,8 +9,8 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/terminal/display"
 )
 
 func task() Description[*api.Task] {

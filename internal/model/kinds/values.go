@@ -3,7 +3,7 @@ package kinds
 import (
 	"slices"
 
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // StackLabel is the label whose value is the name of the stack that an object belongs to.

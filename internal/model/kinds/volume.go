@@ -6,9 +6,9 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/errcode"
-	"holdfast/internal/terminal/display"
 )
 
 func volume() Description[*api.Volume] {

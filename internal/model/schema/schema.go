@@ -16,7 +16,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/schema"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 const draft7Field = `"$schema": "http://json-schema.org/draft-07/schema#"`

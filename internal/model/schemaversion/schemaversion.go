@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
+	"holdfast/internal/wire/jsonvalue"
 )
 
 // Keyword is the keyword that holds the version, at the top level of a schema.

@@ -39,7 +39,7 @@ import (
 	"strings"
 
 	"holdfast/errkind"
-	"holdfast/internal/encoding/annotations"
+	"holdfast/internal/wire/annotations"
 )
 
 // Fields of every kind.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli/commandline"
 )
 
 // Check checks a command and all below it. It changes the values of their flags.

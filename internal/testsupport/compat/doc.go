@@ -14,11 +14,11 @@
 //   - ctl.txt, managerd.txt (cmd/ctl, cmd/managerd): Commands and their aliases, and the name, shorthand, type and default of each flag.
 //   - ctl-output.txt (cmd/ctl): The top-level fields that common commands print with -o json or --format json.
 //   - ctl-json.txt (cmd/ctl): The tags and field types of the JSON structs that ctl defines.
-//   - proto.txt (internal/encoding/descriptors): RPC signatures, enum values, and the name, number, type and JSON name of each field.
+//   - proto.txt (internal/wire/descriptors): RPC signatures, enum values, and the name, number, type and JSON name of each field.
 //   - rpcs.txt (manager): The RPCs that each listener serves.
-//   - docker-routes.txt (manager/dockerapi): The routes and versions of Docker's API.
-//   - http-routes.txt (manager/internal/httpapi): The routes of the HTTP API, and the parameters in their queries.
-//   - metrics.txt (manager/metrics): The name, type and label names of each metric, and the paths /metrics, /livez and /readyz.
+//   - docker-routes.txt (internal/manager/docker/dockerapi): The routes and versions of Docker's API.
+//   - http-routes.txt (internal/manager/handlers/httpapi): The routes of the HTTP API, and the parameters in their queries.
+//   - metrics.txt (internal/manager/member/metrics): The name, type and label names of each metric, and the paths /metrics, /livez and /readyz.
 //
 // Go names have no baseline. scripts/check-api compares them with the commit of the last release.
 //

@@ -17,9 +17,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/ca"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/ca"
+	"holdfast/internal/wire/connection"
 	"holdfast/manager"
 	"holdfast/manager/state/raft"
 )

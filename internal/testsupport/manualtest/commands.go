@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli/commandline"
 )
 
 // This file makes the page of a program from its cobra commands. The man pages are built from that page, so only what must not reflow is

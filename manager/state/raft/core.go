@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"holdfast/errkind"
-	"holdfast/internal/terminal/manual"
+	"holdfast/internal/cli/manual"
 	"holdfast/manager/state"
 )
 

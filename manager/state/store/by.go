@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/display"
 )
 
 // By is a selector of objects. A call fails if its table does not have an index that the selector needs.

@@ -95,12 +95,12 @@
 // These decisions are made outside of the store:
 //
 //   - internal/model/kinds declares the kinds and their indexes, with a file for each kind. A new index needs a new cluster format.
-//   - manager/rules decides whether an object is valid. The rules for names and labels are in manager/internal/rules/validate.
-//   - internal/model/errcode has the texts of common errors, and internal/encoding/clusterformat has the newest format.
-//   - manager/query sorts lists and divides them into pages, in list.go.
-//   - manager/internal/expiry removes the resources whose time to live has ended. deadlines.go has their order.
-//   - manager/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows the change log.
-//   - manager/metrics exports Status, and counts what the callbacks in Options report. update.go and await.go call these.
+//   - internal/manager/rules decides whether an object is valid. The rules for names and labels are in internal/manager/rules/validate.
+//   - internal/model/errcode has the texts of common errors, and internal/wire/clusterformat has the newest format.
+//   - internal/manager/server/query sorts lists and divides them into pages, in list.go.
+//   - internal/manager/leader/expiry removes the resources whose time to live has ended. deadlines.go has their order.
+//   - internal/manager/handlers/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows the change log.
+//   - internal/manager/member/metrics exports Status, and counts what the callbacks in Options report. update.go and await.go call these.
 //   - manager/state/raft writes the log and the snapshots to disk.
 //
 // # Concurrency

@@ -7,7 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
-	"holdfast/watch"
+	"holdfast/manager/state/watch"
 )
 
 // publisher replaces the root and publishes the changes in one step, so that a watcher gets exactly the events after

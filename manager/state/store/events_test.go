@@ -13,7 +13,7 @@ import (
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
-	"holdfast/watch"
+	"holdfast/manager/state/watch"
 )
 
 // follow applies events to the contents of a view up to revision last, and checks their order.

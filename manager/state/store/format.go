@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
-	"holdfast/internal/encoding/protofield"
+	"holdfast/internal/wire/clusterformat"
+	"holdfast/internal/wire/protofield"
 	"holdfast/manager/state"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/manager/state/store/internal/records"

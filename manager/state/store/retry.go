@@ -7,7 +7,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/pipeline"
 )

@@ -11,9 +11,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/jsonvalue"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/schema"
+	"holdfast/internal/wire/jsonvalue"
 	"holdfast/manager/state/store/internal/labelindex"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/protofield"
+	"holdfast/internal/wire/protofield"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/records"
 	"holdfast/manager/state/store/internal/versions"

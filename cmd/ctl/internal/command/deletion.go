@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/display"
 )
 
 // WaitsFor says what the deletion of a resource waits for, such as "its children and the finalizer cloud". It returns "" if the resource

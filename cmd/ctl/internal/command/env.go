@@ -29,10 +29,10 @@ import (
 
 	"holdfast/api"
 	"holdfast/client"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/rpc/wire"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/duration"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/duration"
+	"holdfast/internal/wire"
+	"holdfast/internal/wire/descriptors"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/docker"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 // AddFormat adds docker's --format to a command that lists.

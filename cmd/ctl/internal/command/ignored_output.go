@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // -o is a global flag, but not every command has each form of output. A command that lacks one says so, and goes on, because scripts may

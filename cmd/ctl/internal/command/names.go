@@ -15,9 +15,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 const (

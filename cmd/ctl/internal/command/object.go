@@ -10,10 +10,10 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // KindOf returns the kind with a number. If this version does not know the kind, only its noun is set, and its

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // Question is about something that a command does only with consent. One law holds for all questions: what ctl asks on a terminal, it

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // A command that changes something has two readers. A script gets the ID or the name on standard output, as it always has. People get one

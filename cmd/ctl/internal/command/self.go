@@ -13,7 +13,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/rpc/wire"
+	"holdfast/internal/wire"
 )
 
 // ResolveOrSelf is Resolve, except that the node "self" is the one with this machine's hostname. If no node has it, the hostname of the

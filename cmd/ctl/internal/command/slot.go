@@ -10,7 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // NodeKeys returns all nodes by their IDs, with only their names.

@@ -7,10 +7,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/contexts"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
 	"holdfast/internal/host/textfile"
-	"holdfast/internal/terminal/cli"
 )
 
 // DefaultSocket is the socket of the machine's manager, which ctl uses by default.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"holdfast/cmd/ctl/internal/command/contexts"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // This file finds variables that would send a command to another cluster than that of the context which the user has chosen.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/ca"
 	"holdfast/cmd/ctl/internal/command/contexts"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/ca"
+	"holdfast/internal/cli"
 )
 
 func TestWithPort(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/duration"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/duration"
 )
 
 // ParseTime returns the time that an argument stands for: today, yesterday, 2h (ago), 3d, 15:04, 2006-01-02, or one that docker takes.

@@ -9,9 +9,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 // Watch calls do for each event of a watch, and prints a note when the connection breaks and when it is back. It

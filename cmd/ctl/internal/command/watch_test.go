@@ -15,7 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/testsupport/commandtest"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // server is a server whose watchers never get an event. If it is silent, they do not even start.

@@ -20,10 +20,10 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/textfile"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 // Spec is the part that the specs of secrets and configs have in common.

@@ -19,8 +19,8 @@ import (
 	"syscall"
 
 	"holdfast/errkind"
-	"holdfast/internal/rpc/connection"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/wire/connection"
 )
 
 // Default is the socket of an engine that was installed as usual.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // maxPruneBytes is the size from which the images of further nodes go into another request.

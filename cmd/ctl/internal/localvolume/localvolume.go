@@ -22,7 +22,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/containers"
+	"holdfast/internal/wire/containers"
 )
 
 // Needs is the paragraph of help that all these commands have.

@@ -9,11 +9,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 // AskLeaveData is the name of the question whether tasks may go on without some of their data.

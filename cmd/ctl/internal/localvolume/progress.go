@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 )
 
 // logInterval is the time between two lines of progress where no line can be replaced.

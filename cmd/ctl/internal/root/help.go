@@ -1,6 +1,6 @@
 package root
 
-import "holdfast/internal/terminal/commandline"
+import "holdfast/internal/cli/commandline"
 
 // help describes what all commands have in common. Its tables fit into 80 columns.
 const help = `Manage a Holdfast cluster: its services, stacks, networks, secrets, configs and nodes.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"holdfast/client"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // maxLine is the length at which a line of output is broken, so that a command without line ends cannot fill the memory.

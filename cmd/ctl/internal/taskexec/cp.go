@@ -19,7 +19,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/taskexec/archive"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 type cpOptions struct {

@@ -15,7 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // limitsHelp lists what exec, cp, top and stats need.

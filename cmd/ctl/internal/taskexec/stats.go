@@ -14,8 +14,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 )
 
 func (n noun) newStats() *cobra.Command {

@@ -16,10 +16,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/containers"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire/containers"
 )
 
 // defaultParallel is how many tasks a command reaches at the same time.

@@ -15,7 +15,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/usage"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // maxAnswer bounds the JSON that an engine sends about one container.

@@ -11,9 +11,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
 )
 
 // AskStop is the name of the question whether tasks that are bound to their data may be stopped.

@@ -20,8 +20,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/servicelabel"
+	"holdfast/internal/model/orchestration/specwarn"
 )
 
 // Ask is the name of the question about the results of Replaced.

@@ -13,9 +13,9 @@ import (
 	"holdfast/cmd/ctl/internal/localvolume"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/constraint"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/constraint"
+	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // CheckExternal refuses a spec if a task could miss one of its external volumes, in whose place an engine would create an empty one.

@@ -20,8 +20,8 @@ import (
 	"holdfast/client"
 	"holdfast/errkind"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/server/socket"
 	"holdfast/manager"
-	"holdfast/manager/socket"
 )
 
 // startPatience is how long a manager may take to start before the user is told where to look.

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/encoding/protofield"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/protofield"
 )
 
 // messagesField is the number of Batch.messages.

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 )
 
 func encode(t testing.TB, m proto.Message) []byte {

@@ -22,8 +22,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/connection"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

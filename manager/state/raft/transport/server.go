@@ -10,7 +10,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 )
 
 // hintRemoved is the hint by which a removed member recognizes that it was removed. People never see it.

@@ -14,7 +14,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/codec"
+	"holdfast/internal/wire/codec"
 )
 
 // stallLimit is how long sending a snapshot may make no progress. At the end the receiver reads and syncs the

@@ -6,9 +6,9 @@ import (
 	"github.com/moby/moby/api/types/swarm"
 
 	"holdfast/api"
+	"holdfast/internal/cli"
+	"holdfast/internal/model/convert"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/manager/dockerapi/convert"
 )
 
 // Shape returns an object as Docker's API has it, or nil for a kind that it lacks. Only nodes need the cluster.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // List describes the placeholders for a list.

@@ -8,9 +8,9 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/convert"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/display"
-	"holdfast/manager/dockerapi/convert"
 )
 
 // Status has the numbers of a service's tasks.

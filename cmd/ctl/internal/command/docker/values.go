@@ -12,9 +12,9 @@ import (
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/api"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
-	"holdfast/manager/dockerapi/convert"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/convert"
 )
 
 func shortID(id string, whole bool) string {

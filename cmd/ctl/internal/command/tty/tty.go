@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"holdfast/api/holdfast"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // sizeInterval is how often the terminal's size is read. Windows has no signal for a change of size.

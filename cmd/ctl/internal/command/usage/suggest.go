@@ -1,6 +1,6 @@
 package usage
 
-import "holdfast/internal/terminal/commandline"
+import "holdfast/internal/cli/commandline"
 
 // suggestions says what ctl suggests for an unknown command. A new command is not suggested until it is listed here.
 func suggestions() commandline.Suggestions {

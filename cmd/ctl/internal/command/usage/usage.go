@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/commandline"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/commandline"
 )
 
 // Group returns a command that only has subcommands.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // These are the exit codes of a program that SIGKILL or SIGTERM has ended.

@@ -14,8 +14,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/containers"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/wire/containers"
 )
 
 const (

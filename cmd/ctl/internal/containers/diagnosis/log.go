@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 const (

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/orchestration/verdict"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
 )
 
 // maxSuspects bounds the length of an explanation, and the number of relays that it needs.

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/containers"
+	"holdfast/internal/wire/containers"
 )
 
 // maxSample bounds one line of an engine's statistics.

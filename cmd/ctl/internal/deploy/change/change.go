@@ -4,9 +4,9 @@ package change
 import (
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/display"
 )
 
 // Replicas sets the number of tasks of a service or a job.

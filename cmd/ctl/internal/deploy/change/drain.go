@@ -11,9 +11,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/specwarn"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // DrainPlan is what a user must know before some nodes are drained.

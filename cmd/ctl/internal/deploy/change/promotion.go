@@ -10,7 +10,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // HeldIn returns the services of a stack whose updates await a promotion. It fails if there is none.

@@ -11,11 +11,11 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/volumecheck"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
 )
 
 // AskStopJob is the name of the question of StoppedJobs.

@@ -8,7 +8,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
-	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/specwarn"
 )
 
 // SpecWarnings returns what has no effect in the spec of a service. old is the spec that it replaces, or nil.

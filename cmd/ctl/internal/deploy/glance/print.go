@@ -14,10 +14,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/cmd/ctl/internal/objects/verbs"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // A description shows so many tasks and changes. It names the command that lists the others.

@@ -22,11 +22,11 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
 )
 
 // A list reads the tasks of so many services, to say what "service why" says. Further ones get the manager's note.

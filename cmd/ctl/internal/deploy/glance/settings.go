@@ -12,9 +12,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/terminal/display"
 )
 
 // Setting is a part of a service's spec, such as its mounts.

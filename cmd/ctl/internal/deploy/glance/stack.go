@@ -3,7 +3,7 @@ package glance
 import (
 	"slices"
 
-	"holdfast/internal/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/servicestate"
 )
 
 // PartlyStopped is the state of a stack in which only some services are stopped.

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/orchestration/verdict"
 )
 
 // steadyWhy rewrites the lines of "service why" for a view that is refreshed. A slot that restarts passes through several states within

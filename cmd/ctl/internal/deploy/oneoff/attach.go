@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command/tty"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/containers"
-	"holdfast/internal/rpc/supervised"
+	"holdfast/internal/wire/containers"
+	"holdfast/internal/wire/supervised"
 )
 
 // attachError says why the streams of a command have ended before the command. The command must then be stopped.

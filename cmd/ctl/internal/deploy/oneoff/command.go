@@ -18,8 +18,8 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/tty"
 	"holdfast/cmd/ctl/internal/command/values"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/model/orchestration/servicelabel"
 )
 
 const help = `Run a command once, in a new container with the settings of a service. The service may be stopped or crashing.

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // How long ctl waits for a program in front of it that has printed nothing yet. A shell waits for that program anyway.

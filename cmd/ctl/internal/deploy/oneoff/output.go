@@ -10,9 +10,9 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/logtail"
-	"holdfast/internal/rpc/supervised"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/wire/logtail"
+	"holdfast/internal/wire/supervised"
 )
 
 // maxFruitlessReads is how often in a row the rest of the log is requested without getting further.

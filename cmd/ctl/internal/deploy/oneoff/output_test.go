@@ -15,8 +15,8 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/rpc/supervised"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/wire/supervised"
 )
 
 const out, errs = api.LogStreamStdout, api.LogStreamStderr

@@ -10,10 +10,10 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/localdata"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // place is the slot whose volumes the command uses, with its node.

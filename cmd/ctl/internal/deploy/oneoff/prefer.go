@@ -11,9 +11,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/constraint"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/constraint"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // preference says where the service's own tasks are. Those nodes have its bind-mounted directories, and an image that was built there.

@@ -16,11 +16,11 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/registry"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/supervised"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/model/orchestration/servicelabel"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire/supervised"
 )
 
 // Interrupted is the cause of a cancellation that stops the command. After any other, it runs to its end, unless it is attached.

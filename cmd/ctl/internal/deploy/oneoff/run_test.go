@@ -23,7 +23,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/deploy/oneoff"
 	"holdfast/cmd/ctl/internal/testsupport/simcluster"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 	"holdfast/internal/testsupport/prereq"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/id"
-	"holdfast/internal/orchestration/servicelabel"
-	"holdfast/internal/rpc/supervised"
+	"holdfast/internal/model/orchestration/servicelabel"
+	"holdfast/internal/wire/supervised"
 )
 
 // maxName is the length limit of a service's name, which is a DNS label.

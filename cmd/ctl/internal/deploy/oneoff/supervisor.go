@@ -9,9 +9,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/encoding/clusterformat"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/rpc/supervised"
+	"holdfast/internal/wire/clusterformat"
+	"holdfast/internal/wire/supervised"
 )
 
 // isAttached reports whether the command's streams go through an exec instead of the log.

@@ -11,12 +11,12 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/host/sleep"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/values"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // This file implements --resolve-image: it pins the images of services to digests, so that all nodes run the same image and a

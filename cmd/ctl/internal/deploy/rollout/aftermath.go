@@ -9,8 +9,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/past"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // This file says what the managers have decided by themselves while a command was waiting. The command's result does not depend on it, so

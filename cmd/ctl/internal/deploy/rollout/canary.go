@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // isAtCanaryStage reports whether a release has come as far as it can without a promotion: some updates are held after their canaries, and

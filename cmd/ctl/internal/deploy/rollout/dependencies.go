@@ -6,8 +6,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
 )
 
 // dependencies are the services that the awaited ones depend on. The command may not have changed them, so they have watches of their own.

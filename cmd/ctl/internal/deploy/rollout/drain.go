@@ -15,10 +15,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // UntilEmpty waits until the tasks of services and the cluster volumes have left the nodes with these IDs, and shows what holds them up.

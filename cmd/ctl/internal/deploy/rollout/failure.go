@@ -8,9 +8,9 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // fail ends waiting with a short error, and with details that say which tasks do not run and why.

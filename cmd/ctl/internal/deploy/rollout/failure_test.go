@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // brokenLogs sends one line that names the task, and then fails.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 )
 
 // isScheduled reports whether a job is as it should be as soon as it is stored, since it runs when it is due.

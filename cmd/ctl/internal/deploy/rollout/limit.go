@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // limitError is the cause with which --wait-timeout ends a context. Unlike an interrupt, it makes the command fail.

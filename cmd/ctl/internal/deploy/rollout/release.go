@@ -9,8 +9,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/verdict"
 )
 
 // release is the release of a stack that is being waited for. The managers decide what becomes of it, also if nobody waits.

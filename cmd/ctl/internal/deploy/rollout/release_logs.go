@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/display"
 )
 
 // This file lets a command wait for a change that an earlier command has made, with the result that the earlier one would have had.

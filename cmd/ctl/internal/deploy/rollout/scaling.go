@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"holdfast/api"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/orchestration/verdict"
 )
 
 // scaling is a change of the number of replicas. It answers only for the slots that it adds or removes. The others may belong to an

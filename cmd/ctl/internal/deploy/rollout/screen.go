@@ -9,8 +9,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // rarely is the time between two lines about the same service if they do not go to a terminal.

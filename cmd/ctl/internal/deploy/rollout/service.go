@@ -10,13 +10,13 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/orchestration/verdict"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/orchestration/verdict"
-	"holdfast/internal/terminal/display"
 )
 
 // busyFactor and idleFactor say how many times --timeout a service may stay as it is, while an engine works on a task and otherwise.

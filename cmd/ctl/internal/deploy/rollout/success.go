@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
 )
 
 // This file has the sentences with which a good wait ends. The last lines of the progress look the same if the wait has been interrupted.

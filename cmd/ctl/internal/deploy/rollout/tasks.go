@@ -8,7 +8,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // TasksOf returns the tasks that match a selector, in the order that progress.Explain needs.

@@ -15,10 +15,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/duration"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/duration"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // Help describes waiting, for the help of commands that do it.

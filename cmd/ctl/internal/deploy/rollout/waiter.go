@@ -15,10 +15,10 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/terminal/cli"
 )
 
 // pause is the time between two looks at the services while many things change.

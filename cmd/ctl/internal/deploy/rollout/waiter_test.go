@@ -15,7 +15,7 @@ import (
 	"holdfast/api"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // TestWait plays what happens in a cluster, and checks how long ctl waits and what it says then.

@@ -15,9 +15,9 @@ import (
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/servicestate"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/servicestate"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // statusPage is the number of services in one request for their status.

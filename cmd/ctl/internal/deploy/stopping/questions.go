@@ -15,10 +15,10 @@ import (
 	"holdfast/cmd/ctl/internal/containers/diagnosis"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/errkind"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/progress"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/servicespec"
-	"holdfast/internal/orchestration/progress"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/display"
 )
 
 // The names of the questions.

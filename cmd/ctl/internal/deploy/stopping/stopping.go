@@ -18,7 +18,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/progress"
+	"holdfast/internal/model/orchestration/progress"
 )
 
 // Noun says what the arguments of a command name.

@@ -11,7 +11,7 @@ import (
 	"holdfast/api"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/orchestration/specwarn"
+	"holdfast/internal/model/orchestration/specwarn"
 )
 
 // These are the names of Question and AliasQuestion.

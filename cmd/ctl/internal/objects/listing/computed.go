@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/client"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // computeTimeout keeps an election from holding up the events of a watch, which need no leader.

@@ -15,8 +15,8 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // Ls describes a command that lists objects of a kind. All fields but Kind are optional.

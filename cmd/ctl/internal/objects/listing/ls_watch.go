@@ -10,9 +10,9 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // nameWidth is the initial width of the NAME column. Names that come later may be longer.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // refreshPause returns how long to wait before a list is read again. A list has ages, and values that depend on many other objects, so

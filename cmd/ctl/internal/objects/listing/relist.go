@@ -12,7 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // Relist describes a command that lists things computed from objects, such as stacks. With --watch it prints the whole

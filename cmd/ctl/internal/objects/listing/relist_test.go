@@ -16,7 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/cmd/ctl/internal/testsupport/commandtest"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // changing is a server whose watchers start at revision 7 and get a change of a node every minute.

@@ -4,8 +4,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/selector"
-	"holdfast/internal/terminal/cli"
 )
 
 // Selector is the flag --selector.

@@ -10,8 +10,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // At is the flag --revision, which makes a command read a past revision.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // Colours do not change the columns, and text from the cluster cannot add codes of its own.

@@ -2,8 +2,8 @@ package past
 
 import (
 	"holdfast/api/holdfast"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/wire/descriptors"
+	"holdfast/internal/wire/fielddiff"
 )
 
 // Differ compares objects as the managers do. The zero value is ready to use, and loads the descriptors when it first needs them.

@@ -16,9 +16,9 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
 )
 
 // outcomesHelp explains the column OUTCOME of a service's history.

@@ -14,8 +14,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/display"
 )
 
 // outagesHelp explains the end of a node's history.

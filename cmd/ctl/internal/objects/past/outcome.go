@@ -8,8 +8,8 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/orchestration/verdict"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/verdict"
 )
 
 // outcome is the outcome of a version of a service, as -o json prints it.

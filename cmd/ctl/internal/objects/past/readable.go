@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/id"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/wire/fielddiff"
 )
 
 // The values of a diff are protobuf JSON, in which a size is a quoted number of bytes, and the mode of a file is decimal. This file shows

@@ -6,8 +6,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 )
 
 // ReleaseChanges returns what a release changed, such as "2 created, 1 updated (rollback to 3)".

@@ -10,9 +10,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/internal/orchestration/verdict"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
+	"holdfast/internal/model/orchestration/verdict"
 )
 
 // A rollback has to guess what its user means, so it says what it does. The change has been made by then, so these functions leave out

@@ -9,10 +9,10 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // showsTaskStates reports whether a history shows the states of a task. The names of the changed fields, which other kinds show, are the

@@ -17,8 +17,8 @@ import (
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/errkind"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/terminal/cli"
 )
 
 // All returns the commands that every kind of object has.

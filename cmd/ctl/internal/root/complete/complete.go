@@ -17,7 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/contexts"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/listing"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // New returns the command "completion".

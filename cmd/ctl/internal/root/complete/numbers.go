@@ -10,7 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
+	"holdfast/internal/model/orchestration/task"
 )
 
 // slots returns the slots of the service that was typed before a dot, such as web.2.

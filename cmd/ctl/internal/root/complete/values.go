@@ -10,7 +10,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/rpc/diagnosis"
+	"holdfast/internal/wire/diagnosis"
 )
 
 // maxRemoved is the number of removals that are read for restore, the newest first. The reply contains each whole object.

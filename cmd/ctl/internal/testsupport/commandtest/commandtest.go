@@ -14,8 +14,8 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/encoding/codec"
-	"holdfast/internal/rpc/connection"
+	"holdfast/internal/wire/codec"
+	"holdfast/internal/wire/connection"
 )
 
 // Serve starts a server that runs until the test ends, and returns a client of it.

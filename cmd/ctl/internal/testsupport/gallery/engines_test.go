@@ -17,8 +17,8 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/orchestration/task"
-	"holdfast/internal/rpc/supervised"
+	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire/supervised"
 )
 
 // engines implements the services that a manager passes on to engines. Every container has the same log, files and processes.

@@ -15,10 +15,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
+	"holdfast/cmd/ctl/internal/cmd/lock"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/lock"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 func TestMain(m *testing.M) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"holdfast/internal/terminal/cli"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/display"
 )
 
 // cellsOf splits a table into rows of cells, by the titles of their columns. It leaves out empty cells, and the lines below rows.

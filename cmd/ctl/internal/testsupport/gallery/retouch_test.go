@@ -11,8 +11,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/objects/verbs"
+	"holdfast/internal/cli"
 	"holdfast/internal/model/id"
-	"holdfast/internal/terminal/cli"
 )
 
 // The site's revisions begin here, so that they all have four digits.

@@ -22,7 +22,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/values"
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/holdfasttest"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // A form is a way to run a command: on a terminal or in a pipe, and with or without -o.

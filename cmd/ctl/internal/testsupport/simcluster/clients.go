@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/cmd/ui/page"
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/root"
-	"holdfast/cmd/ctl/internal/ui/page"
-	"holdfast/internal/terminal/cli"
+	"holdfast/internal/cli"
 )
 
 // Interrupted is the exit code of a command that has outlasted its user's patience.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/fielddiff"
 	"holdfast/internal/model/servicespec"
+	"holdfast/internal/wire/fielddiff"
 )
 
 // specs has the spec of each service, by its name.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"holdfast/client"
-	"holdfast/internal/encoding/descriptors"
-	"holdfast/internal/encoding/fielddiff"
+	"holdfast/internal/wire/descriptors"
+	"holdfast/internal/wire/fielddiff"
 )
 
 // story is the life of a stack that a seed draws. No draw depends on what the product does, so two stories with the same seed take the

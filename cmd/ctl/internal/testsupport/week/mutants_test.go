@@ -23,7 +23,7 @@ type mutant struct {
 }
 
 func mutants() []mutant {
-	const r, s, rules = "manager/controllers/internal/reconcile/", "manager/stackapi/", "manager/rules/"
+	const r, s, rules = "internal/manager/orchestrator/reconcile/", "internal/manager/handlers/stackapi/", "internal/manager/rules/"
 	var (
 		plain       = setting{kind: replicated, failureAction: "pause"}
 		canary      = setting{kind: replicated, failureAction: "pause", canary: 1}
@@ -47,7 +47,7 @@ func mutants() []mutant {
 		},
 		{
 			"a rollback goes to an unpromoted version", canary, "deploy deploy promote rollback",
-			"internal/orchestration/verdict/wayback.go", `o.GetNeverPromoted()`, false,
+			"internal/model/orchestration/verdict/wayback.go", `o.GetNeverPromoted()`, false,
 		},
 		{
 			"a second rollback spreads the aborted canary", canary, "deploy rollback rollback:docker",
@@ -55,11 +55,11 @@ func mutants() []mutant {
 		},
 		{
 			"a rollback takes scaling back", plain, "deploy scale:4 rollback",
-			"manager/objectapi/restore.go", `now.Spec.GetReplicated() != nil`, false,
+			"internal/manager/handlers/objectapi/restore.go", `now.Spec.GetReplicated() != nil`, false,
 		},
 		{
 			"stable has the failing tasks", plain, "deploy:late wait:3s wait:3s deploy:crash rollback wait:2m30s rollback:stable",
-			"internal/orchestration/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
+			"internal/model/orchestration/verdict/wayback.go", `servicespec.SameTasksAndPorts(&other, spec)`, false,
 		},
 		{
 			"a promotion needs no evidence", eagerTimer, "deploy:late outage:1m30s",
@@ -67,7 +67,7 @@ func mutants() []mutant {
 		},
 		{
 			"a failed canary is forgotten", timer, "deploy:once wait:20s again wait:2m30s",
-			"internal/orchestration/progress/progress.go", `len(s.FailedCanary) > 0`, false,
+			"internal/model/orchestration/progress/progress.go", `len(s.FailedCanary) > 0`, false,
 		},
 		{
 			"a slot without a node is the canary", crowded, "deploy:-d",
@@ -123,7 +123,7 @@ func mutants() []mutant {
 		},
 		{
 			"a renamed database starts empty", database, "drain:n1 rename:-d",
-			"manager/internal/rules/copies/finder.go", `len(chosen) == 1`, false,
+			"internal/manager/rules/copies/finder.go", `len(chosen) == 1`, false,
 		},
 		{
 			"the rollback of a job releases what waits for it", stacks, "deploy:migrate:broken rollback:service:job",
@@ -131,11 +131,11 @@ func mutants() []mutant {
 		},
 		{
 			"scaling brings the previous image back", plain, "scale:1 deploy:stumble wait:20s stop",
-			"internal/orchestration/verdict/judge.go", `progress.HasFailed(status) && hasRecovered`, false,
+			"internal/model/orchestration/verdict/judge.go", `progress.HasFailed(status) && hasRecovered`, false,
 		},
 		{
 			"an automatic rollback skips what has served", full, "deploy:-d wait:2m30s deploy:crash:-d",
-			"internal/orchestration/verdict/evidence.go", `task.Unplaced(t)`, false,
+			"internal/model/orchestration/verdict/evidence.go", `task.Unplaced(t)`, false,
 		},
 		{
 			"an outage counts as the monitor period", startFirst, "scale:1 deploy:crash:-d wait:1s outage:1m30s wait:20s",
@@ -188,11 +188,11 @@ func mutants() []mutant {
 func secondGuards() []mutant {
 	return []mutant{
 		{
-			name: "a rollback goes to an unpromoted version", file: "internal/orchestration/verdict/wayback.go",
+			name: "a rollback goes to an unpromoted version", file: "internal/model/orchestration/verdict/wayback.go",
 			condition: `servicespec.SameTasksAndPorts(&earlier.Spec, &s.Spec)`, value: true, // it need not be stable
 		},
 		{
-			name: "scaling to zero promotes", file: "manager/controllers/internal/reconcile/judge.go",
+			name: "scaling to zero promotes", file: "internal/manager/orchestrator/reconcile/judge.go",
 			condition: `progress.WantsNoTasks(j.service)`, value: false,
 		},
 	}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"holdfast/client"
-	"holdfast/internal/terminal/display"
+	"holdfast/internal/cli/display"
 )
 
 // tab is a user of the web UI.
@@ -218,8 +218,10 @@ func pageActions() map[string]pageAction {
 			nil,
 		},
 		"drain without room": {
-			list{"service create --name web --replicas 3 --replicas-max-per-node 1 app:1-good"}, "drain&id=n1",
-			list{"room for only 2 of its 3"}, nil,
+			list{"service create --name web --replicas 3 --replicas-max-per-node 1 app:1-good"},
+			"drain&id=n1",
+			list{"room for only 2 of its 3"},
+			nil,
 		},
 		"drain with data": {
 			list{"node drain n2 n3", withData}, "drain&id=n1", list{"task web.1 cannot leave node n1", "!stuck"}, list{"stop-tasks"},

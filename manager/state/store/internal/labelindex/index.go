@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"iter"
 
-	"holdfast/internal/encoding/annotations"
+	"holdfast/internal/wire/annotations"
 	"holdfast/manager/state/store/internal/changelog"
 	"holdfast/manager/state/store/internal/indexes"
 	"holdfast/manager/state/store/internal/keyset"

@@ -8,7 +8,7 @@ import (
 	"github.com/gogo/protobuf/types"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"holdfast/internal/encoding/protofield"
+	"holdfast/internal/wire/protofield"
 )
 
 // The numbers of fields that all kinds have.

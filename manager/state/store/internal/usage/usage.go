@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"holdfast/api"
-	"holdfast/internal/encoding/protofield"
 	"holdfast/internal/model/kinds"
+	"holdfast/internal/wire/protofield"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store/internal/lazymap"
 	"holdfast/manager/state/store/internal/records"
