@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,42 +17,30 @@ import (
 
 const module = "holdfast"
 
-// layer is a part of the design. A name in packages stands for the packages below it in the folder tree, too, unless they are listed
-// themselves.
-type layer struct {
-	name     string
-	packages []string
-}
-
-// layers lists the layers from the top down, with the names that docs/contribute/architecture.md gives them. A package may import those of
-// its own layer and of lower ones.
-func layers() []layer {
-	return []layer{
-		{"Tests", []string{
-			"test", "scripts", "examples", "holdfasttest", "internal/archtest", "internal/testsupport", "cmd/ctl/internal/testsupport",
-		}},
-		{"Commands", []string{"cmd", "internal/compose"}},
-		{"Manager", []string{"manager"}},
-		{"Migration and recovery", []string{"manager/follow", "manager/internal/swarm", "manager/internal/recovery"}},
-		{"Docker", []string{
-			"manager/dispatcher", "manager/gossip", "manager/logs", "manager/internal/engines", "manager/dockerapi", "manager/internal/docker",
-		}},
-		{"Member", []string{
-			"manager/internal/member", "manager/agreement", "manager/backup", "manager/metrics", "manager/proxy", "internal/access",
-		}},
-		{"Services and duties", []string{
-			"manager/caapi", "manager/clusterapi", "manager/controlapi", "manager/objectapi", "manager/stackapi", "manager/support",
-			"manager/watchapi", "manager/writeapi", "manager/controllers", "manager/leader", "manager/internal/expiry",
-			"manager/internal/httpapi", "manager/internal/journal", "manager/internal/upgrade",
-		}},
-		{"Rules", []string{
-			"manager/rules", "manager/internal/rules", "manager/allocator", "manager/query", "manager/internal/auth", "manager/call",
-			"manager/receive", "manager/socket", "manager/internal/nodes",
-		}},
-		{"Store", []string{"manager/state", "watch"}},
-		{"Clients", []string{"client", "ca"}},
-		{"Model", []string{"internal/model", "internal/orchestration", "internal/recovery", "internal/scope"}},
-		{"Base", []string{"api", "errkind", "internal/encoding", "internal/host", "internal/rpc", "internal/terminal", "internal/version"}},
+// layers lists the directories from the top down, each with the packages below it, unless those are listed themselves. A package may
+// import those of its own line and of later ones.
+func layers() [][]string {
+	const m = "internal/manager/"
+	return [][]string{
+		{"test", "scripts", "examples", "holdfasttest", "internal/archtest", "internal/testsupport", "cmd/ctl/internal/testsupport"},
+		{"cmd"},
+		{"manager", "internal/manager"},
+		{m + "swarm"},
+		{m + "recovery"},
+		{m + "docker"},
+		{m + "engines"},
+		{m + "member", "manager/backup"},
+		{m + "upgrade"},
+		{m + "handlers", "manager/controlapi"},
+		{m + "orchestrator"},
+		{m + "leader"},
+		{m + "rules"},
+		{m + "auth"},
+		{m + "server"},
+		{"manager/state"},
+		{"client", "internal/ca", "internal/compose"},
+		{"internal/model"},
+		{"api", "errkind", "internal/wire", "internal/cli", "internal/host"},
 	}
 }
 
@@ -64,7 +53,7 @@ func TestImports(t *testing.T) {
 		}
 		for _, imported := range pkg.imports {
 			if to, ok := layerOf(imported); !ok || to < from {
-				t.Errorf("%s must not import %s, which is above the layer %s", pkg.path, imported, layers()[from].name)
+				t.Errorf("%s must not import %s, which is in a higher layer", pkg.path, imported)
 			}
 			if under(pkg.path, "manager/state/store") && under(imported, "manager/state/raft") {
 				t.Errorf("%s must not import %s: the store does not know how it is replicated", pkg.path, imported)
@@ -76,34 +65,39 @@ func TestImports(t *testing.T) {
 	}
 }
 
-func TestThePageShowsTheLayers(t *testing.T) {
+func TestThePageListsTheGroupsInOrder(t *testing.T) {
 	page, err := os.ReadFile("../../docs/contribute/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var want, shown []string
-	for _, l := range layers() {
-		want = append(want, l.name)
+	for _, layer := range layers() {
+		if group, ok := strings.CutPrefix(layer[0], "internal/manager/"); ok {
+			want = append(want, group)
+		}
 	}
-	for _, match := range regexp.MustCompile(`\["<b>(.+?)</b>`).FindAllSubmatch(page, -1) {
+	for _, match := range regexp.MustCompile(`(?m)^\| \*\*(\w+)\*\* `).FindAllSubmatch(page, -1) {
 		shown = append(shown, string(match[1]))
 	}
-	if !slices.Equal(shown, want) || len(want) > 12 {
-		t.Errorf("the diagram has %q, want %q, and at most 12 layers", shown, want)
+
+	if !slices.Equal(shown, want) {
+		t.Errorf("the page has %q, want %q", shown, want)
 	}
 }
 
-// ctl must build where managers do not, such as on macOS. convert only translates objects to Docker's JSON.
+// ctl must build where managers do not, such as on macOS. The layers already say so of the client and the shared packages.
 func TestCtlImportsNoServerCode(t *testing.T) {
-	const convert = "manager/dockerapi/convert"
 	for _, pkg := range packages(t) {
 		for _, imported := range pkg.imports {
-			if (under(pkg.path, "cmd/ctl") || pkg.path == convert) && under(imported, "manager") && imported != convert {
+			if under(pkg.path, "cmd/ctl") && isServerCode(imported) {
 				t.Errorf("%s must not import %s", pkg.path, imported)
 			}
 		}
 	}
 }
+
+func isServerCode(pkg string) bool { return under(pkg, "manager") || under(pkg, "internal/manager") }
 
 // Users copy examples into modules of their own, which cannot import internal packages.
 func TestExamplesImportNoInternalPackage(t *testing.T) {
@@ -143,11 +137,11 @@ func TestPackageComments(t *testing.T) {
 
 func TestLayerOf(t *testing.T) {
 	for pkg, want := range map[string]string{
-		"manager": "Manager", "manager/state/raft/storage": "Store", "apiary": "", "internal/new": "", "manager/internal/new": "",
+		"manager": "manager", "manager/state/raft": "manager/state", "apiary": "", "internal/new": "", "internal/manager/new": "",
 	} {
 		got := ""
 		if i, ok := layerOf(pkg); ok {
-			got = layers()[i].name
+			got = layers()[i][0]
 		}
 		if got != want {
 			t.Errorf("%s is in the layer %q, want %q", pkg, got, want)
@@ -158,14 +152,14 @@ func TestLayerOf(t *testing.T) {
 // layerOf returns the index of a package's layer: that of the longest name that it is under.
 func layerOf(pkg string) (index int, ok bool) {
 	var longest string
-	for i, l := range layers() {
-		for _, name := range l.packages {
+	for i, layer := range layers() {
+		for _, name := range layer {
 			if under(pkg, name) && len(name) > len(longest) {
 				index, longest = i, name
 			}
 		}
 	}
-	isUnlistedPart := longest == "manager" && pkg != longest
+	isUnlistedPart := path.Base(longest) == "manager" && pkg != longest
 	return index, longest != "" && !isUnlistedPart
 }
 

@@ -11,7 +11,7 @@ import (
 func TestGroups(t *testing.T) {
 	const maxGroups = 15
 	all := packages(t)
-	for _, dir := range []string{"internal", "manager/internal", "cmd/ctl/internal"} {
+	for _, dir := range []string{"internal", "internal/manager", "cmd/ctl/internal"} {
 		arrows := arrowsIn(dir, all)
 		if len(arrows) == 0 || len(arrows) > maxGroups {
 			t.Errorf("%s has %d entries, want 1 to %d; put a new package into a group", dir, len(arrows), maxGroups)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -29,7 +30,7 @@ func measure(ctx context.Context, all []part) (figures.Table, error) {
 	table := figures.Table{{"what is measured", "benchmark", "result"}}
 	for _, p := range all {
 		// One benchmark at a time, so that the heap of one does not slow down the next.
-		args := []string{"test", "-vet=off", "-run", "^$", "-bench", p.pattern(), "./manager/" + p.dir}
+		args := []string{"test", "-vet=off", "-run", "^$", "-bench", p.pattern(), "./" + p.dir}
 		cmd := exec.CommandContext(ctx, cmp.Or(os.Getenv("GO"), "go"), args...) //nolint:gosec // the arguments are those of the table
 		output, err := cmd.CombinedOutput()
 		if err != nil {
@@ -40,7 +41,7 @@ func measure(ctx context.Context, all []part) (figures.Table, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w\n%s", cmd, err, output)
 			}
-			table.Add(r.what, fmt.Sprintf("`%s` in `%s`", p.benchmark, p.dir), format(value, r.unit))
+			table.Add(r.what, fmt.Sprintf("`%s` in `%s`", p.benchmark, path.Base(p.dir)), format(value, r.unit))
 		}
 	}
 	return table, nil

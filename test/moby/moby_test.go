@@ -118,7 +118,8 @@ func (o *oracle) fullObjects(t *testing.T, f filler) {
 
 func (o *oracle) recorded(t *testing.T) {
 	write := regexp.MustCompile(`/(services|nodes|secrets|configs|networks|swarm)/(create|([^/]+/)?update)`)
-	for _, file := range []string{"testdata/cli-28.2.2", "testdata/cli-others", "testdata/sdks", "../../internal/manager/docker/dockerapi/testdata/edges"} {
+	const edges = "../../internal/manager/docker/dockerapi/testdata/edges"
+	for _, file := range []string{"testdata/cli-28.2.2", "testdata/cli-others", "testdata/sdks", edges} {
 		text, err := os.ReadFile(file + ".jsonl")
 		check(t, err)
 		compared := 0

@@ -20,15 +20,15 @@ type mutant struct{ name, file, old, now string }
 
 // always and never return mutants that force a condition.
 func always(name, file, condition string) mutant {
-	return mutant{name, "manager/" + file, condition, "(MUTANT || " + condition + ")"}
+	return mutant{name, "internal/manager/" + file, condition, "(MUTANT || " + condition + ")"}
 }
 
 func never(name, file, condition string) mutant {
-	return mutant{name, "manager/" + file, condition, "(!MUTANT && (" + condition + "))"}
+	return mutant{name, "internal/manager/" + file, condition, "(!MUTANT && (" + condition + "))"}
 }
 
 func mutants() []mutant {
-	const c, r, p, d = "controllers/", "controllers/internal/reconcile/", "controllers/internal/placement/", "dispatcher/"
+	const c, r, p, d = "orchestrator/", "orchestrator/reconcile/", "orchestrator/placement/", "engines/dispatcher/"
 	return []mutant{
 		always("a slot gets two tasks", c+"plan.go", `version <= revision`),
 		never("a plan for an earlier spec is written", c+"plan.go", `store.Services.Version(now.tx, p.id) != p.version()`),
@@ -59,7 +59,7 @@ func mutants() []mutant {
 		always("all tasks leave a drained node at once", r+"drain.go", `room > 0`),
 		never("a run begins before the last one has ended", r+"job.go", `!isDown(t.node) || j.spec.exclusive()`),
 		never("a run never ends", r+"reconcile.go", `outcome != api.JobRun_RUNNING`),
-		{"a service starts before those that it depends on", "manager/" + r + "start.go", `case need.Why != "":
+		{"a service starts before those that it depends on", "internal/manager/" + r + "start.go", `case need.Why != "":
 		return`, `case !MUTANT && need.Why != "":
 		return`},
 
@@ -70,10 +70,10 @@ func mutants() []mutant {
 		always("tasks move to and fro", p+"balance.go", `bySpread(to, from) < 0`),
 
 		never("a task gets a node that still has a removed network", p+"filter.go", `h.clashes(d)`),
-		never("the virtual IP of a task is given out", "allocator/doc.go", `len(a.tasksWith(kinds.FieldEndpoint, value)) > 0`),
-		never("other ports keep the virtual IP", "allocator/endpoint.go", `n.Spec.Ingress`),
-		always("a rollback gets another endpoint", "allocator/endpoint.go", `e.service.ID == ""`),
-		never("two services answer at one port", "allocator/task.go", `task.Live(t)`),
+		never("the virtual IP of a task is given out", "rules/allocator/doc.go", `len(a.tasksWith(kinds.FieldEndpoint, value)) > 0`),
+		never("other ports keep the virtual IP", "rules/allocator/endpoint.go", `n.Spec.Ingress`),
+		always("a rollback gets another endpoint", "rules/allocator/endpoint.go", `e.service.ID == ""`),
+		never("two services answer at one port", "rules/allocator/task.go", `task.Live(t)`),
 
 		always("an older report wins", d+"leader.go", `earlier.State <= later.State`),
 		never("silent nodes stay ready", d+"liveness.go", `now.Sub(s.since) >= missedBeats*s.period`),
@@ -82,18 +82,18 @@ func mutants() []mutant {
 
 // localDataMutants returns the faults that the simulation with a local volume must find.
 func localDataMutants() []mutant {
-	const r = "controllers/internal/reconcile/"
+	const r = "orchestrator/reconcile/"
 	return []mutant{
-		never("a task goes to any node", "controllers/internal/placement/queue.go", `t.Slot != 0`),
-		never("a new service does not find its copies", "internal/rules/copies/finder.go", `len(own) > 0`),
+		never("a task goes to any node", "orchestrator/placement/queue.go", `t.Slot != 0`),
+		never("a new service does not find its copies", "rules/copies/finder.go", `len(own) > 0`),
 		never("a successor joins the only writer", r+"writers.go", `task.IsPerSlot(m)`),
-		never("a task starts beside one of a removed service", "internal/rules/copies/guard.go", `t.ServiceID != ""`),
+		never("a task starts beside one of a removed service", "rules/copies/guard.go", `t.ServiceID != ""`),
 	}
 }
 
 // volumeMutants returns the faults that the simulation with cluster volumes must find.
 func volumeMutants() []mutant {
-	const v = "controllers/volumes/"
+	const v = "orchestrator/volumes/"
 	return []mutant{
 		{
 			"a restore trusts the stored attachments", "internal/manager/rules/volume.go",

@@ -44,7 +44,8 @@ func (w *world) run() (stop func()) {
 	go func() {
 		defer close(done)
 		leader.Run(ctx, w.store, slog.New(slog.NewTextHandler(io.Discard, nil)),
-			&orchestrator.Services{Store: w.store, ClusterID: "c", Clock: time.Now}, &orchestrator.Scheduler{Store: w.store, ClusterID: "c", Clock: time.Now},
+			&orchestrator.Services{Store: w.store, ClusterID: "c", Clock: time.Now},
+			&orchestrator.Scheduler{Store: w.store, ClusterID: "c", Clock: time.Now},
 			&orchestrator.Networks{Store: w.store, ClusterID: "c"}, orchestrator.Holds{Store: w.store, Clock: time.Now})
 	}()
 	return func() { cancel(); <-done }

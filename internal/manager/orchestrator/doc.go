@@ -1,9 +1,9 @@
 // Package orchestrator decides what runs where. Services keeps the wanted tasks for each service, and Scheduler assigns them to nodes. Both
 // run as tasks of the leader:
 //
-//	leader.Run(ctx, s, logger, &controllers.Services{Store: s, ClusterID: id, Clock: time.Now}, …)
+//	leader.Run(ctx, s, logger, &orchestrator.Services{Store: s, ClusterID: id, Clock: time.Now}, …)
 //
-// The decisions are made in internal/reconcile and internal/placement, from the committed state and the time. This package finds out what
+// The decisions are made in reconcile and placement, from the committed state and the time. This package finds out what
 // has to be decided again, and writes the results in transactions of bounded size. A change whose premises no longer hold is left out, and
 // decided again. So a new leader has nothing to rebuild. docs/reference/orchestration.md describes the rules.
 package orchestrator

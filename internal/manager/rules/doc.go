@@ -10,8 +10,8 @@
 // so rules between objects also hold when the write is committed. They may run several times: they keep no state, never change
 // their arguments, and use no clock or randomness except the transaction's.
 //
-// This package has the operations on each kind of object. Rules that are a subject of their own are in packages under manager/internal:
-// validate, certificates, clusterkeys, olderclient, ownership, jobrun and versionrecord.
+// This package has the operations on each kind of object. Rules that are a subject of their own are in the packages below it.
+// Who may ask for a write is left to the groups server and auth, and what follows from it to the orchestrator.
 //
 // Errors are of package errkind. Their field is the path in the request, such as
 // spec.task.container.secrets[1].secret_id.

@@ -35,7 +35,7 @@ func TestManagersWriteNoMessageWithoutItsCode(t *testing.T) {
 	for _, d := range definitions() {
 		codes[values.ReplaceAllString(d.message, "_")] = d.code
 	}
-	err := filepath.WalkDir("../../../manager", func(name string, _ fs.DirEntry, err error) error {
+	visit := func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.Contains(name, "/dockerview/") {
 			return err
 		}
@@ -55,8 +55,10 @@ func TestManagersWriteNoMessageWithoutItsCode(t *testing.T) {
 			}
 		}
 		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+	}
+	for _, dir := range []string{"../../../manager", "../../manager"} {
+		if err := filepath.WalkDir(dir, visit); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

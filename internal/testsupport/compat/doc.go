@@ -18,7 +18,8 @@
 //   - rpcs.txt (manager): The RPCs that each listener serves.
 //   - docker-routes.txt (internal/manager/docker/dockerapi): The routes and versions of Docker's API.
 //   - http-routes.txt (internal/manager/handlers/httpapi): The routes of the HTTP API, and the parameters in their queries.
-//   - metrics.txt (internal/manager/member/metrics): The name, type and label names of each metric, and the paths /metrics, /livez and /readyz.
+//   - metrics.txt (internal/manager/member/metrics): The name, type and label names of each metric, and the paths /metrics,
+//     /livez and /readyz.
 //
 // Go names have no baseline. scripts/check-api compares them with the commit of the last release.
 //

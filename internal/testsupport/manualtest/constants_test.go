@@ -20,7 +20,8 @@ import (
 // constants reads constants from the source code, since most limits are not exported. It holds the packages that it has read, by directory.
 type constants map[string]*types.Package
 
-// functions returns the template functions that print a constant. They take its directory and its name, as in "internal/manager/rules.maxSecret".
+// functions returns the template functions that print a constant. They take its directory and its name, as in
+// "internal/manager/rules.maxSecret".
 func (c constants) functions() template.FuncMap {
 	as := func(format func(int64) string) func(string) (string, error) {
 		return func(name string) (string, error) {

@@ -99,7 +99,8 @@
 //   - internal/model/errcode has the texts of common errors, and internal/wire/clusterformat has the newest format.
 //   - internal/manager/server/query sorts lists and divides them into pages, in list.go.
 //   - internal/manager/leader/expiry removes the resources whose time to live has ended. deadlines.go has their order.
-//   - internal/manager/handlers/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows the change log.
+//   - internal/manager/handlers/watchapi serves the watches of clients. requests.go starts and cancels them, and stream.go follows
+//     the change log.
 //   - internal/manager/member/metrics exports Status, and counts what the callbacks in Options report. update.go and await.go call these.
 //   - manager/state/raft writes the log and the snapshots to disk.
 //

@@ -47,7 +47,7 @@ func TestReference(t *testing.T) {
 	if err := page.Execute(&text, map[string]any{"Metrics": metrics, "Alerts": alerts}); err != nil {
 		t.Fatal(err)
 	}
-	manualtest.CheckText(t, text.String(), "../../docs/reference/metrics.md")
+	manualtest.CheckText(t, text.String(), "../../../../docs/reference/metrics.md")
 }
 
 type metricRow struct {
@@ -104,7 +104,7 @@ func collectedMetrics(t *testing.T) (rows []metricRow) {
 
 func alertRules(t *testing.T) (rows []alertRow) {
 	t.Helper()
-	text, err := os.ReadFile("../../deploy/alerts.yml")
+	text, err := os.ReadFile("../../../../deploy/alerts.yml")
 	if err != nil {
 		t.Fatal(err)
 	}

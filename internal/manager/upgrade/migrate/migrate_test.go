@@ -16,7 +16,7 @@ import (
 	"holdfast/manager/state/store"
 )
 
-const fixtures = "../../../../internal/manager/upgrade/format1/testdata/"
+const fixtures = "../format1/testdata/"
 
 func must[T any](value T, err error) T {
 	if err != nil {
