@@ -20,7 +20,7 @@ type Config struct {
 	StateDir  string
 	Control   string       // path of the unix socket for operators
 	Remote    string       // HOST:PORT to listen on for managers, workers and remote clients
-	Advertise string       // HOST:PORT at which others reach this manager; default: see Advertised
+	Advertise string       // HOST:PORT at which others reach this manager; default: Remote, or the address of the default route
 	Gossip    string       // HOST:PORT to listen on for the gossip of Docker Engines, see gossip.Config; default: take no part
 	Metrics   string       // HOST:PORT to listen on for Prometheus and health checks, without TLS; default: none
 	Join      string       // HOST:PORT of a member of the cluster to join; used if the state folder is empty
@@ -140,7 +140,3 @@ func (c *Config) check() error {
 	}
 	return nil
 }
-
-// Advertised returns the HOST:PORT at which others reach a manager that listens on addr. If that is every address of
-// the machine, it is the one that the machine uses to reach others.
-func Advertised(addr string) (string, error) { return listen.Advertised(addr) }

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/manager/leader"
 	"holdfast/internal/manager/leader/journal"
 	"holdfast/internal/manager/member/peers"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/orchestrator"
 	"holdfast/internal/manager/orchestrator/volumes"
 	"holdfast/internal/manager/swarm/handback"
@@ -52,7 +53,7 @@ type writeStore interface {
 func (m *Manager) chooseMode() *mode {
 	chosen := &mode{member: m.member, stateDir: m.cfg.StateDir, writes: m.member.Store, status: func() *holdfast.Following { return nil }}
 	if m.cfg.Follow {
-		f := mirror.NewFollower(m.member, SwarmDir(m.cfg.StateDir))
+		f := mirror.NewFollower(m.member, statedir.Swarm(m.cfg.StateDir))
 		chosen.follows, chosen.writes, chosen.status, chosen.follower = true, f.Store, f.Status, f.Run
 		chosen.hasState = f.HasState()
 	}

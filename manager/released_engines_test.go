@@ -9,6 +9,7 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/ca"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/internal/wire/connection"
@@ -43,7 +44,7 @@ func TestReleasedRunningCluster(t *testing.T) {
 
 func TestReleasedTakenOverCluster(t *testing.T) {
 	forEachFixture(t, "taken-over", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		if !TookOver(dir.state()) {
+		if !statedir.TookOver(dir.state()) {
 			t.Error("managerd take-over would start the takeover again")
 		}
 		stored, _, _ := dir.replay(t)

@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"holdfast/api"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/swarm/follow"
 	"holdfast/internal/manager/swarm/follow/member"
+	"holdfast/internal/manager/swarm/mirror"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/manager/state/raft/storage"
 	"holdfast/manager/state/store"
@@ -22,7 +24,7 @@ func TestReleasedFollowerDirectory(t *testing.T) {
 		stored, _, keys := dir.replay(t)
 		contents := stored.all()
 		atTime(t, stored.store.Status().At, func(t *testing.T) {
-			contents["swarm"] = describeVoter(t, SwarmDir(dir.state()), keys)
+			contents["swarm"] = describeVoter(t, statedir.Swarm(dir.state()), keys)
 		})
 		f.Compare(t, contents)
 		checkImports(t, dir, stored)
@@ -32,13 +34,13 @@ func TestReleasedFollowerDirectory(t *testing.T) {
 // A follower on another machine has a certificate of the swarm, and no vote.
 func TestReleasedRemoteFollowerDirectory(t *testing.T) {
 	forEachFixture(t, "remote-follower", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		if member.HasVote(SwarmDir(dir.state())) {
+		if member.HasVote(statedir.Swarm(dir.state())) {
 			t.Error("the follower has a vote")
 		}
 		stored, _, _ := dir.replay(t)
 		contents := stored.all()
 		atTime(t, stored.store.Status().At, func(t *testing.T) {
-			swarm, err := OpenSwarm(SwarmDir(dir.state()), slog.New(slog.DiscardHandler))
+			swarm, err := mirror.Open(statedir.Swarm(dir.state()), slog.New(slog.DiscardHandler))
 			noError(t, err)
 			contents["swarm"] = record{"id": swarm.Swarm, "node": swarm.NodeID}
 		})
@@ -50,7 +52,7 @@ func TestReleasedRemoteFollowerDirectory(t *testing.T) {
 // A follower on a manager's machine stores only where the engine keeps its files.
 func TestReleasedLocalFollowerDirectory(t *testing.T) {
 	forEachFixture(t, "local-follower", func(t *testing.T, f compat.Fixture, dir fixtureDir) {
-		engine, err := FollowedEngine(dir.state())
+		engine, err := mirror.EngineOf(statedir.Swarm(dir.state()))
 		if engine == nil || err != nil {
 			t.Fatalf("the follower uses the engine %v: %v", engine, err)
 		}
@@ -65,7 +67,7 @@ func TestReleasedLocalFollowerDirectory(t *testing.T) {
 // checkImports runs a follower, and checks that it stores the swarm's next change.
 func checkImports(t *testing.T, dir fixtureDir, stored storeDump) {
 	// The follower would dial the swarm's old address, which anybody may own now. So the test delivers the change itself.
-	noError(t, os.RemoveAll(SwarmDir(dir.state())))
+	noError(t, os.RemoveAll(statedir.Swarm(dir.state())))
 	var create api.StoreAction
 	create.Action = api.StoreActionKind_STORE_ACTION_CREATE
 	create.SetValue(&api.Config{ID: "next", Spec: api.ConfigSpec{Annotations: api.Annotations{Name: "next"}, Data: []byte("data")}})
@@ -84,7 +86,7 @@ func describeVoter(t *testing.T, dir string, keys *storage.Keys) record {
 	if !member.HasVote(dir) {
 		t.Error("the follower has no vote")
 	}
-	swarm, err := OpenSwarm(dir, slog.New(slog.DiscardHandler))
+	swarm, err := mirror.Open(dir, slog.New(slog.DiscardHandler))
 	noError(t, err)
 
 	log, err := storage.Verify(storage.Dir{FS: storage.OS(), Path: filepath.Join(dir, "raft"), Keys: keys})

@@ -4,7 +4,6 @@ import (
 	"filippo.io/age"
 
 	"holdfast/api"
-	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/recovery"
 )
 
@@ -24,10 +23,6 @@ type (
 	Refounding = recovery.Options
 	// Verified describes the sound state of a stopped manager.
 	Verified = recovery.Verified
-	// MigrateOptions are the optional settings of Migrate.
-	MigrateOptions = recovery.MigrateOptions
-	// Migrated describes the cluster that Migrate has written.
-	Migrated = recovery.Migrated
 )
 
 // Init creates a cluster in an empty state folder. Its only member is the manager that is started there later. addr
@@ -60,17 +55,3 @@ func Reinstate(stateDir string) (reason string, err error) { return recovery.Rei
 func Verify(stateDir string, unlockKey func() ([]byte, error)) (Verified, error) {
 	return recovery.Verify(stateDir, unlockKey)
 }
-
-// Migrate reads the state directory of a stopped manager in log format 1, and writes a cluster of one manager to an empty directory, with
-// the same objects, earlier specs and releases. It never changes oldDir. If it fails or is interrupted, no manager starts on newDir, and
-// Migrate can be called again.
-func Migrate(oldDir, newDir string, o MigrateOptions) (Migrated, error) {
-	return recovery.Migrate(oldDir, newDir, o)
-}
-
-// CheckMigrated fails with errkind.Refused if a state directory is in log format 1, or is the target of an unfinished migration. It changes
-// nothing. All functions of this package that open a state directory call it first.
-func CheckMigrated(stateDir string) error { return statedir.CheckMigrated(stateDir) }
-
-// SwarmDir returns the folder, in a manager's state folder, of what it needs as a member of a Docker swarm.
-func SwarmDir(stateDir string) string { return statedir.Swarm(stateDir) }

@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/member/listen"
 	"holdfast/manager"
 )
 
@@ -91,7 +92,7 @@ func missingAddress(cfg *manager.Config, former string) string {
 	if hasAddress := cfg.Advertise != "" || former != "" && hostaddr.IsOwn(former); hasAddress || hostaddr.Port(cfg.Remote) == "" {
 		return ""
 	}
-	if _, err := manager.Advertised(cfg.Remote); err != nil {
+	if _, err := listen.Advertised(cfg.Remote); err != nil {
 		return "this machine has no default route; to start without one, set --advertise-remote-api"
 	}
 	return ""

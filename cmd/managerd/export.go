@@ -9,13 +9,13 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/commandline"
+	"holdfast/internal/manager/member/listen"
 	"holdfast/internal/manager/swarm/follow"
 	"holdfast/internal/manager/swarm/follow/swarmdir"
 	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/secretenv"
-	"holdfast/manager"
 )
 
 // exportCommand returns the command that makes the directory of a Docker swarm's manager from a backup.
@@ -41,7 +41,7 @@ become workers. The surviving nodes find the new manager only if it has an addre
 		RunE: func(_ *cobra.Command, args []string) (err error) {
 			p.started = true
 			if advertise == "" {
-				if advertise, err = manager.Advertised(defaultRemote); err != nil {
+				if advertise, err = listen.Advertised(defaultRemote); err != nil {
 					return aboutAdvertiseAddr(err)
 				}
 			}

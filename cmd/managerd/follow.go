@@ -16,7 +16,10 @@ import (
 	"holdfast/internal/cli/commandline"
 	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/swarm/follow/member"
+	"holdfast/internal/manager/swarm/mirror"
 	"holdfast/manager"
 )
 
@@ -27,7 +30,7 @@ const defaultFollowRemote = ":2379"
 type following struct {
 	options
 	swarmToken, swarmTokenFile string
-	engine                     manager.Engine
+	engine                     mirror.Engine
 	yes, leave                 bool
 }
 
@@ -52,7 +55,7 @@ func (p *program) followCommand() *cobra.Command {
 		Long:  followHelp,
 		Args:  commandline.MaxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := manager.CheckMigrated(o.stateDir); err != nil { // joining a swarm writes there before the manager opens it
+			if err := statedir.CheckMigrated(o.stateDir); err != nil { // joining a swarm writes there before the manager opens it
 				p.started = true
 				return err
 			}
@@ -105,7 +108,7 @@ func exists(path string) bool {
 
 // beginFollowing prepares a folder to follow a swarm, unless it does so already, or has left and no swarm is named.
 func (p *program) beginFollowing(cmd *cobra.Command, o *following, cfg manager.Config, args []string) (err error) {
-	dir, hasHistory := manager.SwarmDir(o.stateDir), exists(filepath.Join(o.stateDir, "raft"))
+	dir, hasHistory := statedir.Swarm(o.stateDir), exists(filepath.Join(o.stateDir, "raft"))
 	namesEngine := cmd.Flags().Changed("engine-data-root") || cmd.Flags().Changed("engine-exec-root")
 	var swarmID string
 	switch {
@@ -136,7 +139,7 @@ func whereAndWho(cfg manager.Config) (addr, hostname string, err error) {
 	}
 	addr = cfg.Advertise
 	if addr == "" && err == nil {
-		addr, err = manager.Advertised(cfg.Remote)
+		addr, err = listen.Advertised(cfg.Remote)
 	}
 	return addr, hostname, err
 }
@@ -161,16 +164,16 @@ func (p *program) enroll(ctx context.Context, o *following, addr string) (string
 	if err := p.confirm("Continue?", o.yes); err != nil {
 		return "", err
 	}
-	swarm, err := member.Enroll(ctx, manager.SwarmDir(o.stateDir), addr, token)
+	swarm, err := member.Enroll(ctx, statedir.Swarm(o.stateDir), addr, token)
 	if err != nil && swarm.NodeID == "" { // a folder without a certificate must not look like a follower's
-		os.Remove(manager.SwarmDir(o.stateDir)) //nolint:errcheck,gosec // it fails unless the folder is empty
+		os.Remove(statedir.Swarm(o.stateDir)) //nolint:errcheck,gosec // it fails unless the folder is empty
 	}
 	return swarm.ID, err
 }
 
 func (p *program) leaveSwarm(ctx context.Context, stateDir string) error {
-	dir := manager.SwarmDir(stateDir)
-	engine, err := manager.FollowedEngine(stateDir)
+	dir := statedir.Swarm(stateDir)
+	engine, err := mirror.EngineOf(dir)
 	if err == nil && engine == nil {
 		err = member.Leave(ctx, dir)
 	}

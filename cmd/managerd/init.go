@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli/commandline"
 	"holdfast/internal/cli/display"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/member/listen"
 	"holdfast/manager"
 )
 
@@ -46,7 +47,7 @@ directory may mean that a disk is not mounted.`,
 				}
 			}
 			if addr == "" {
-				if addr, err = manager.Advertised(cmp.Or(o.remote, defaultRemote)); err != nil {
+				if addr, err = listen.Advertised(cmp.Or(o.remote, defaultRemote)); err != nil {
 					return err
 				}
 			}

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/commandline"
-	"holdfast/manager"
+	"holdfast/internal/manager/recovery"
 )
 
 const migrateHelp = `Convert the state directory OLD from log format 1 to the current format, and write the result to NEW. OLD is not
@@ -39,7 +39,7 @@ The command prints a note in these cases:
 
 // migrateCommand returns the command that converts a state directory in log format 1.
 func (p *program) migrateCommand() *cobra.Command {
-	var o manager.MigrateOptions
+	var o recovery.MigrateOptions
 	cmd := &cobra.Command{
 		Use:     "migrate OLD NEW",
 		Short:   "Convert a state directory in log format 1 to the current format",
@@ -48,7 +48,7 @@ func (p *program) migrateCommand() *cobra.Command {
 		Args:    commandline.ExactArgs(2),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
-			done, err := manager.Migrate(args[0], args[1], o)
+			done, err := recovery.Migrate(args[0], args[1], o)
 			if err != nil {
 				return err
 			}
@@ -65,7 +65,7 @@ func (p *program) migrateCommand() *cobra.Command {
 	return cmd
 }
 
-func (p *program) printMigrated(oldDir, newDir string, o manager.MigrateOptions, m manager.Migrated) {
+func (p *program) printMigrated(oldDir, newDir string, o recovery.MigrateOptions, m recovery.Migrated) {
 	p.printf("Migrated %s, %s.\n%s is unchanged.\n\n", describe(m.Kept, time.Now()), counted(m.Versions, "earlier spec"), oldDir)
 	for _, note := range m.Notes {
 		p.printf("* %s\n", cli.Clean(note))

@@ -20,6 +20,8 @@ import (
 	"holdfast/internal/cli/display"
 	"holdfast/internal/cli/manual"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/member/listen"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/kinds"
 	"holdfast/manager"
@@ -68,7 +70,7 @@ func (p *program) restoreCommand() *cobra.Command {
 		Args:    commandline.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			p.started = true
-			if err := manager.CheckMigrated(o.stateDir); err != nil { // before asking for a passphrase
+			if err := statedir.CheckMigrated(o.stateDir); err != nil { // before asking for a passphrase
 				return err
 			}
 			hostname, err := os.Hostname()
@@ -94,7 +96,7 @@ func (p *program) restoreCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if usual, _ := manager.Advertised(defaultRemote); kept.Addr != usual { // else the manager finds it by itself
+			if usual, _ := listen.Advertised(defaultRemote); kept.Addr != usual { // else the manager finds it by itself
 				o.advertise = kept.Addr
 			}
 			if err := storeAdvertised(o.stateDir, o.advertise); err != nil {

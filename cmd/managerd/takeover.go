@@ -20,7 +20,10 @@ import (
 	"holdfast/internal/cli/display"
 	"holdfast/internal/host/hostaddr"
 	"holdfast/internal/host/settings"
+	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/swarm/follow/member"
+	"holdfast/internal/manager/swarm/mirror"
+	"holdfast/internal/manager/swarm/takeover"
 	"holdfast/internal/model/backupfile"
 	"holdfast/manager"
 )
@@ -95,7 +98,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 				return err
 			}
 			p.started = true
-			if err := manager.CheckMigrated(o.stateDir); err != nil {
+			if err := statedir.CheckMigrated(o.stateDir); err != nil {
 				return err
 			}
 			if err := useStored(&cfg, cmd.Flags()); err != nil {
@@ -104,7 +107,7 @@ func (p *program) takeOverCommand() *cobra.Command {
 			if err := cfg.Docker.Check(); err != nil { // the manager would fail only after the swarm has been converted
 				return err
 			}
-			if !o.dryRun && manager.TookOver(o.stateDir) {
+			if !o.dryRun && statedir.TookOver(o.stateDir) {
 				storeOnce(cfg, cmd.Flags()) // the command may have been interrupted before it stored them
 				return p.serveAgain(cmd.Context(), cfg)
 			}
@@ -165,10 +168,10 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 	if err != nil {
 		return nil, err
 	}
-	t := manager.TakeOverOptions{
+	t := takeover.Options{
 		StateDir: o.stateDir, Addr: cfg.Advertise, Hostname: cfg.Hostname, Accept: o.accept, UnlockKey: askUnlockKey,
 		PluginEngine: cfg.PluginEngine, Listen: cfg.Remote,
-		Show: func(plan manager.TakeOverPlan) { p.showPlan(plan, backupFile) },
+		Show: func(plan takeover.Plan) { p.showPlan(plan, backupFile) },
 		Step: func(text string) { p.printf("%s.\n", cli.Clean(text)) },
 		Agree: func() (string, []age.Recipient, error) {
 			if err := p.confirm("Take over the swarm?", o.yes); err != nil {
@@ -185,13 +188,13 @@ func (p *program) takeOver(ctx context.Context, o *takingOver, cfg manager.Confi
 		return nil, err
 	}
 	leave := func() error { return nil }
-	t.Open = func() (swarm *manager.Swarm, err error) {
+	t.Open = func() (swarm *mirror.Source, err error) {
 		swarm, leave, err = p.openSwarm(ctx, o, cfg, args)
 		return swarm, err
 	}
 	if o.dryRun {
-		err = manager.TryTakeOver(ctx, t)
-	} else if unlockKey, err = manager.TakeOver(ctx, t); err == nil {
+		err = takeover.DryRun(ctx, t)
+	} else if unlockKey, err = takeover.Run(ctx, t); err == nil {
 		return unlockKey, nil
 	}
 	return nil, errors.Join(err, leave())
@@ -209,8 +212,8 @@ func checkFree(addr string) error {
 // openSwarm returns the way to the swarm, and the function that removes the node which it has had to make there.
 func (p *program) openSwarm(
 	ctx context.Context, o *takingOver, cfg manager.Config, args []string,
-) (_ *manager.Swarm, leave func() error, _ error) {
-	dir, leave := manager.SwarmDir(o.stateDir), func() error { return nil }
+) (_ *mirror.Source, leave func() error, _ error) {
+	dir, leave := statedir.Swarm(o.stateDir), func() error { return nil }
 	if member.HasVote(dir) {
 		return nil, leave, errkind.New(errkind.Refused, "this follower is still a voting member of the swarm").
 			WithHint("run managerd follow until it logs that it has given up its vote")
@@ -230,7 +233,7 @@ func (p *program) openSwarm(
 			if err != nil {
 				return nil, leave, err
 			}
-			asker.stateDir, dir = temporary, manager.SwarmDir(temporary)
+			asker.stateDir, dir = temporary, statedir.Swarm(temporary)
 			leave = func() error { return os.RemoveAll(temporary) }
 		}
 		if _, err := p.enroll(ctx, &asker, args[0]); err != nil {
@@ -244,11 +247,11 @@ func (p *program) openSwarm(
 			return errors.Join(os.RemoveAll(dir), removeTemporary())
 		}
 	}
-	swarm, err := manager.OpenSwarm(dir, cfg.Logger)
+	swarm, err := mirror.Open(dir, cfg.Logger)
 	return swarm, leave, err
 }
 
-func (p *program) showPlan(plan manager.TakeOverPlan, backupFile string) {
+func (p *program) showPlan(plan takeover.Plan, backupFile string) {
 	lines := []string{fmt.Sprintf("Swarm %s has %d nodes, %d services and %d running tasks. "+
 		"These managers will become manager engines: %s.",
 		plan.Swarm, plan.Nodes, plan.Services, plan.Running, strings.Join(plan.Managers, ", "))}

@@ -34,7 +34,9 @@ type Migrated struct {
 	Notes    []string // what could not be carried over as it was
 }
 
-// Migrate converts a state directory in log format 1.
+// Migrate reads the state directory of a stopped manager in log format 1, and writes a cluster of one manager to an empty directory, with
+// the same objects, earlier specs and releases. It never changes oldDir. If it fails or is interrupted, no manager starts on newDir, and
+// Migrate can be called again.
 func Migrate(oldDir, newDir string, o MigrateOptions) (done Migrated, err error) {
 	if o.Advertise != "" {
 		if err := listen.CheckAddress("--advertise-remote-api", o.Advertise); err != nil {

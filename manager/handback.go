@@ -12,43 +12,11 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
-	"holdfast/internal/manager/member/statedir"
 	"holdfast/internal/manager/swarm/handback"
-	"holdfast/internal/manager/swarm/mirror"
-	"holdfast/internal/manager/swarm/takeover"
 )
 
-// What the functions for the way from a Docker swarm and back take.
-type (
-	// Engine says where a Docker Engine on this machine has its files. Its swarm can be followed without a token.
-	Engine = mirror.Engine
-	// Swarm is the way to a swarm.
-	Swarm = mirror.Source
-	// TakeOverOptions say where the new manager is, and who agrees.
-	TakeOverOptions = takeover.Options
-	// TakeOverPlan describes a swarm, and what would change in it.
-	TakeOverPlan = takeover.Plan
-	// HandBackOptions say which state is handed back.
-	HandBackOptions = handback.Offline
-)
-
-// FollowedEngine returns the engine that the follower with a state folder uses, or nil.
-func FollowedEngine(stateDir string) (*Engine, error) { return mirror.EngineOf(SwarmDir(stateDir)) }
-
-// OpenSwarm returns the way to the swarm that a folder such as SwarmDir describes.
-func OpenSwarm(dir string, logger *slog.Logger) (*Swarm, error) { return mirror.Open(dir, logger) }
-
-// TakeOver makes a state folder, which is empty or a follower's, that of the one manager of a running Docker swarm. Start it at once, with
-// the returned Config.UnlockKey. If TakeOver is interrupted, either Docker goes on or the next call finishes.
-func TakeOver(ctx context.Context, o TakeOverOptions) (unlockKey []byte, err error) {
-	return takeover.Run(ctx, o)
-}
-
-// TryTakeOver shows the plan of TakeOver and fails where that would refuse. It changes nothing.
-func TryTakeOver(ctx context.Context, o TakeOverOptions) error { return takeover.DryRun(ctx, o) }
-
-// TookOver reports whether TakeOver has come to its end in a state folder.
-func TookOver(stateDir string) bool { return statedir.TookOver(stateDir) }
+// HandBackOptions say which state is handed back.
+type HandBackOptions = handback.Offline
 
 // HandBack gives the state of a stopped manager, or of a backup, to the manager engines. A manager runs on a copy for that long, so that
 // workers learn the engines' addresses. Nothing happens before agree has accepted the plan. If HandBack fails, it can be called again,
