@@ -41,7 +41,7 @@ func check(report, changelog string) error {
 		if err != nil {
 			return err
 		}
-		if !raisesFormat(line) {
+		if !raisesFormat(line) && !hasOnlyMoved(line) {
 			breaks = append(breaks, compat.Break{Text: line, Name: name})
 		}
 	}
@@ -73,4 +73,12 @@ func raisesFormat(line string) bool {
 	var from, to int
 	_, err := fmt.Sscanf(line, "holdfast/manager/state/store Format: value changed from %d to %d", &from, &to)
 	return err == nil && from < to
+}
+
+// hasOnlyMoved reports whether a change is that the package of a type has another directory. A program does not notice that unless it
+// imports the package, and the removal of a package that the documentation imports is a break of its own.
+func hasOnlyMoved(line string) bool {
+	sides := regexp.MustCompile(`: changed from (.+) to (.+)$`).FindStringSubmatch(line)
+	directories := regexp.MustCompile(`\bholdfast/(?:\w+/)*`)
+	return sides != nil && directories.ReplaceAllString(sides[1], "") == directories.ReplaceAllString(sides[2], "")
 }

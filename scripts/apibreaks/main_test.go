@@ -20,6 +20,10 @@ func TestCheck(t *testing.T) {
 		"holdfast/old removed\n":                                           "",
 		"holdfast/manager/state/store Format: value changed from 7 to 8\n": "",
 
+		"holdfast/manager Kept: changed from holdfast/a/b.Kept to holdfast/c/b.Kept\n":  "",
+		"holdfast/manager Kept: changed from holdfast/a/b.Kept to holdfast/a/c.Kept\n":  "`manager.Kept`",
+		"holdfast/manager Kept: changed from holdfast/a/b.Kept to *holdfast/c/b.Kept\n": "`manager.Kept`",
+
 		"holdfast/client/typed (*Cache[T]).Items: removed\n":                   "`typed.Cache.Items`",
 		"holdfast/client/typed Cache: removed\n":                               "`typed.Cache`",
 		"holdfast/client/typed Pair[K, V].Key: removed\n":                      "`typed.Pair.Key`",
