@@ -1,4 +1,4 @@
-// Package cli has what all commands of ctl share: printing objects, reporting errors, and the exit codes.
+// Package cli has what all commands of ctl share: printing objects, fitting tables to a terminal, reporting errors, and the exit codes.
 //
 //	p := cli.Printer{Out: os.Stdout, Format: cli.Table, Encode: json.Marshal}
 //	err := cli.PrintList(p, view, services)

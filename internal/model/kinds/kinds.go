@@ -1,4 +1,4 @@
-// Package kinds describes each kind of object in the store: its name, the fields to find it by,
+// Package kinds describes each kind of object in the store: its name, the indexed fields to find it by,
 // how ctl shows it, and which changes are valid. Each kind has one file here. The store, the
 // services, selectors and ctl all use these descriptions, so a new kind needs no code anywhere
 // else: CONTRIBUTING.md says how to add one.
