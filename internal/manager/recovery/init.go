@@ -1,5 +1,5 @@
 // Package recovery writes and checks the state directories of managers that do not run: it creates a cluster, restores a
-// backup, and goes on after a lost quorum. Package holdfast/manager documents its functions, and holdfast/manager/backup takes the backups.
+// backup, and recovers from a lost quorum. Package holdfast/manager documents its functions, and holdfast/manager/backup takes the backups.
 package recovery
 
 import (
