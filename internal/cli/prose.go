@@ -123,7 +123,8 @@ func Wrap(text, first, rest string, width int) string {
 	return Fill(words, first, rest, width)
 }
 
-// Fill puts as many pieces into each line as fit, and at least one. A piece may begin with a space, which is dropped at the start of a line.
+// Fill puts as many pieces into each line as fit, and at least one. A piece may begin with a space, which is dropped at the start of a
+// line.
 func Fill(pieces []string, first, rest string, width int) string {
 	lines := []string{first}
 	for i, piece := range pieces {

@@ -19,7 +19,8 @@ import (
 // maxReplicas is the maximum number of tasks of a service.
 const maxReplicas = 1_000_000
 
-// maxSpecBytes is the size limit of a service's spec. The service also keeps the previous one, and each task has a copy, next to its status.
+// maxSpecBytes is the size limit of a service's spec. The service also keeps the previous one, and each task has a copy, next to
+// its status.
 const maxSpecBytes = store.MaxObjectBytes/2 - 64<<10
 
 // CreateService creates a service.
@@ -142,7 +143,8 @@ func checkServiceSpec(tx store.ReadTx, id string, spec *api.ServiceSpec) error {
 		func() error {
 			if n := spec.Size(); n > maxSpecBytes {
 				return &errkind.Error{
-					Kind: errkind.Limit, Field: "spec", Max: "448 KiB", Msg: fmt.Sprintf("has %d bytes, and the limit is 448 KiB", n), Hint: "put large data into configs",
+					Kind: errkind.Limit, Field: "spec", Max: "448 KiB", Msg: fmt.Sprintf("has %d bytes, and the limit is 448 KiB", n),
+					Hint: "put large data into configs",
 				}
 			}
 			return nil

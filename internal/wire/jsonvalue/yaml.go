@@ -16,7 +16,8 @@ func ForYAML(text string) string {
 	if checkValues("", text) != nil {
 		return text
 	}
-	// JSON has these only in strings. The second alternative skips the other escapes, so that the end of \\ does not count as the start of one.
+	// JSON has these only in strings. The second alternative skips the other escapes, so that the end of \\ does not count as the start
+	// of one.
 	suspect := regexp.MustCompile(`(?i:\\ud[89ab]..\\ud[c-f]..)|\\.|[\x{7f}-\x{9f}\x{2028}\x{2029}\x{feff}\x{fffe}\x{ffff}]`)
 	return suspect.ReplaceAllStringFunc(text, respell)
 }

@@ -51,7 +51,8 @@ func (l *Leader) Report(ctx context.Context, r *holdfast.WorkersReport) (*holdfa
 		if n.Description == nil && (old == nil || old.Status.State == api.NodeStatus_READY && !newPeriod) {
 			continue // most are only heartbeats
 		}
-		changes = append(changes, change{old.Size() + n.Size(), func(tx *store.Tx) error { return ready(tx, n) }}) // a new leader may not know old yet
+		// A new leader may not know old yet.
+		changes = append(changes, change{old.Size() + n.Size(), func(tx *store.Tx) error { return ready(tx, n) }})
 	}
 	var started []*api.Task
 	for _, t := range r.Tasks {

@@ -13,7 +13,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// makeRoom removes the member that a new manager replaces, if there is one. It comes first, so that a lost voter never counts for a larger quorum.
+// makeRoom removes the member that a new manager replaces, if there is one. It comes first, so that a lost voter never counts for a
+// larger quorum.
 func (m *Membership) makeRoom(ctx context.Context, nodeID string, r *api.JoinRequest) error {
 	peers := m.cfg.Store.Applied().Peers
 	if slices.ContainsFunc(peers, func(p holdfast.Peer) bool { return p.NodeID == nodeID }) {
@@ -63,7 +64,8 @@ func (m *Membership) joinedWith(r *api.JoinRequest, peers []holdfast.Peer) *hold
 	return nil
 }
 
-// checkRemoved fails unless the name of a manager to replace is empty, or that of one that was removed. A typing error must not add a voter.
+// checkRemoved fails unless the name of a manager to replace is empty, or that of one that was removed. A typing error must not add
+// a voter.
 func (m *Membership) checkRemoved(name string, peers []holdfast.Peer) error {
 	if name == "" {
 		return nil

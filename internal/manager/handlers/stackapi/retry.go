@@ -13,8 +13,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// retry restarts the tasks of services that the deployment does not change, but that did not come up after the last one: who deploys the same
-// again wants another try.
+// retry restarts the tasks of services that the deployment does not change, but that did not come up after the last one: who deploys the
+// same again wants another try.
 func (d *deployment) retry(want wanted[api.ServiceSpec]) error {
 	if d.dryRun || !allocator.Enabled(d.tx) {
 		return nil

@@ -149,43 +149,22 @@ func (t *trial) judge() finding {
 	if t.begins.IsZero() {
 		return finding{}
 	}
+
 	var failures []string
 	var late []*subject
 	stopped := slices.DeleteFunc(slices.Clone(t.services), func(s *subject) bool { return !progress.IsStopped(s.Service) })
 	settled, awaitsStart := true, false
 	for _, s := range t.services {
-		why, stuck, rollout := "", s.stuck(t.nodes), servicestate.OfRollout(s.Service)
-		switch {
-		case s.Spec.Schedule != nil: // its runs are not part of the deployment
-		case s.isExcused:
-		case rollout == servicestate.Stopped:
-			awaitsStart = awaitsStart || progress.WasStoppedUntried(s.Service, t.release)
-		case s.waitsFor(stopped):
-			awaitsStart = true
-		case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
-			settled = false
-		case t.isUndone(s):
-			why = t.undone(s)
-		case s.UpdateStatus.GetProgress().GetStalled():
-			why = s.UpdateStatus.Message
-		case stuck != nil:
-			since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
-			settled = false
-			if t.over(since.Add(restartTime)) {
-				why = fmt.Sprintf("a task is stuck in the state %s: %s", display.Word(stuck.Status.State),
-					cmp.Or(stuck.Status.Err, stuck.Status.Message))
-			}
-		case servicespec.JobAwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
-			why = "its run has failed: " + servicespec.LastJobRun(s.Service).Message
-		case !s.count.Reached():
+		found := t.standingOf(s, stopped)
+		settled, awaitsStart = settled && !found.isUnsettled, awaitsStart || found.awaitsStart
+		if found.isLate {
 			late = append(late, s)
-		default:
-			settled = t.isSettled(s) && !t.mayStartAgain(s) && settled
 		}
-		if why != "" {
-			failures = append(failures, s.says(why))
+		if found.failure != "" {
+			failures = append(failures, s.says(found.failure))
 		}
 	}
+
 	if awaitsStart { // the late services may only lack the stopped ones
 		return finding{failure: strings.Join(failures, "; ")}
 	}
@@ -196,6 +175,48 @@ func (t *trial) judge() finding {
 		return t.judgeSettled()
 	}
 	return finding{failure: strings.Join(failures, "; ")}
+}
+
+// standing is what one service contributes to the outcome of a release. The zero value holds nothing up.
+type standing struct {
+	failure     string
+	isUnsettled bool
+	isLate      bool // it does not have its tasks yet
+	awaitsStart bool // it is stopped, or needs a service that is
+}
+
+func (t *trial) standingOf(s *subject, stopped []*subject) standing {
+	stuck, rollout := s.stuck(t.nodes), servicestate.OfRollout(s.Service)
+	switch {
+	case s.Spec.Schedule != nil, s.isExcused: // the runs of a schedule are not part of the deployment
+		return standing{}
+	case rollout == servicestate.Stopped:
+		return standing{awaitsStart: progress.WasStoppedUntried(s.Service, t.release)}
+	case s.waitsFor(stopped):
+		return standing{awaitsStart: true}
+	case rollout == servicestate.Canary, rollout == servicestate.Paused: // somebody will resume or promote it, or deploy something else
+		return standing{isUnsettled: true}
+	case t.isUndone(s):
+		return standing{failure: t.undone(s)}
+	case s.UpdateStatus.GetProgress().GetStalled():
+		return standing{failure: s.UpdateStatus.Message}
+	case stuck != nil:
+		return standing{isUnsettled: true, failure: t.stuckTooLong(stuck)}
+	case servicespec.JobAwaitsRetry(s.Service): // no task shows that if the run has given up on a lost node
+		return standing{failure: "its run has failed: " + servicespec.LastJobRun(s.Service).Message}
+	case !s.count.Reached():
+		return standing{isLate: true}
+	}
+	return standing{isUnsettled: !t.isSettled(s) || t.mayStartAgain(s)}
+}
+
+// stuckTooLong describes a stuck task, or returns "" if it may still be replaced.
+func (t *trial) stuckTooLong(stuck *api.Task) string {
+	since := latest(t.begins, store.Time(cmp.Or(stuck.EndedAt, stuck.Meta.CreatedAt)))
+	if !t.over(since.Add(restartTime)) {
+		return ""
+	}
+	return fmt.Sprintf("a task is stuck in the state %s: %s", display.Word(stuck.Status.State), cmp.Or(stuck.Status.Err, stuck.Status.Message))
 }
 
 // judgeSettled decides the outcome once all services run well. They may owe that to somebody else's change.
@@ -290,8 +311,8 @@ func (t *trial) isSettled(s *subject) bool {
 	return hasHadTime && s.verdict.Converged && servicestate.OfRollout(s.Service).Level() != servicestate.InProgress
 }
 
-// giveUp returns why services that do not run yet never will, or nothing if they still may. A service may need others of the stack, and fail
-// until these run.
+// giveUp returns why services that do not run yet never will, or nothing if they still may. A service may need others of the stack, and
+// fail until these run.
 func (t *trial) giveUp(late []*subject) (failures []string) {
 	others, last := t.begins, t.begins // when something came up last: of the services that run as wanted, and of all
 	for _, s := range t.services {

@@ -160,7 +160,8 @@ func stateFamilies() []family {
 			one(func(v *view) float64 { return float64(v.store.LogEntries) })),
 		gauge("holdfast_history_bytes", "Size of the changes in the change log.",
 			one(func(v *view) float64 { return float64(v.store.LogBytes) })),
-		gauge("holdfast_versions_bytes", "Size of the earlier versions of specs.", one(func(v *view) float64 { return float64(v.store.VersionBytes) })),
+		gauge("holdfast_versions_bytes", "Size of the earlier versions of specs.",
+			one(func(v *view) float64 { return float64(v.store.VersionBytes) })),
 		gauge("holdfast_watch_streams", "Number of open watch streams.", one(func(v *view) float64 { return float64(v.streams) })),
 		gauge("holdfast_watchers", "Number of watchers that clients have created.",
 			one(func(v *view) float64 { return float64(v.watchers) })),
@@ -202,7 +203,8 @@ func upkeepFamilies() []family {
 				emit(0)
 			}
 		}),
-		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.", func(v *view, emit emit) { expiry(v.until, emit) }),
+		gauge("holdfast_certificate_expiry_timestamp_seconds", "When this manager's certificate expires.",
+			func(v *view, emit emit) { expiry(v.until, emit) }),
 		gauge("holdfast_user_certificate_expiry_timestamp_seconds",
 			"When the certificate expires with which a user has called this manager within the last quarter of its lifetime.",
 			users(func(c UserCertificate) float64 { return float64(c.Life.Until.Unix()) }), "user"),

@@ -60,7 +60,9 @@ type Interceptor struct {
 	ForViewer func(viewer Caller, request, reply any) (any, error)
 	Handled   func(method string, err error, took time.Duration) // called after each call that is no stream; may be nil
 	Streaming func(method string) (ended func(error))            // called when a stream begins; may be nil
-	Audit     func(Event)                                        // called for each write that this manager has handled, each secret that it has revealed, and each refusal; may be nil
+
+	// Audit is called for each write that this manager has handled, each secret that it has revealed, and each refusal. It may be nil.
+	Audit func(Event)
 
 	connections connections
 }

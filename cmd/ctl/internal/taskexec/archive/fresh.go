@@ -21,7 +21,7 @@ func (d *freshDirectories) enter(root *os.Root, name string) *os.Root {
 	if name != d.currentName {
 		d.leave()
 		if d.names[name] {
-			d.current, _ = root.OpenRoot(name) //nolint:errcheck // the caller's other way meets the same error
+			d.current, _ = root.OpenRoot(name) // the caller's other way meets the same error
 		}
 		d.currentName = name
 	}

@@ -47,7 +47,9 @@ func (f *forwarder) Invoke(ctx context.Context, method string, request, reply an
 }
 
 // NewStream implements grpc.ClientConnInterface. The stream ends with the leadership.
-func (f *forwarder) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+func (f *forwarder) NewStream(
+	ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption,
+) (grpc.ClientStream, error) {
 	conn, led, cancel, err := f.leader(ctx)
 	if err != nil {
 		return nil, errkind.Status(err).Err()

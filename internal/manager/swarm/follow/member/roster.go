@@ -36,7 +36,8 @@ func openRoster(path string) (*roster, error) {
 		err = json.Unmarshal(data, &r.file)
 	}
 	if err != nil {
-		return nil, errkind.New(errkind.Refused, "the addresses of the swarm's managers cannot be read from %s: %v", path, err).WithHint(hintRejoin)
+		return nil, errkind.New(errkind.Refused, "the addresses of the swarm's managers cannot be read from %s: %v", path, err).
+			WithHint(hintRejoin)
 	}
 	if r.file.Members == nil {
 		r.file.Members = map[uint64]string{}
