@@ -69,6 +69,7 @@ func actions() map[string]string {
 		"read the logs of services":        "Logs.SubscribeLogs",
 		"run commands in containers, or copy their files": "Containers.Open",
 		"rebalance services":                              "Placement.Rebalance",
+		"stop or start services":                          "Stops.Stop Stops.Start",
 		"choose the node of a slot":                       "Homes.ChooseHome Homes.PassHomes",
 		"read stacks":                                     "Stacks.List Stacks.History Stacks.GetRelease",
 		"deploy stacks":                                   "Stacks.Deploy Stacks.Stage",
