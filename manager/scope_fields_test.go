@@ -233,7 +233,7 @@ func TestScopeChecksEveryField(t *testing.T) {
 	// TestScopeThroughEveryDoor shows that only the managers write these.
 	want = []string{
 		"CanaryDroppedAt", "FailedCanary", "JobRuns", "JobStatus", "Meta", "NextRun", "PreviousSpecAborted", "PreviousSpecVersion", "Rotations",
-		"SpecVersion", "SuspendedByDeployment", "UpdateStatus", "Verdict", "VersionRecords",
+		"SpecVersion", "StartedAt", "StoppedAt", "SuspendedByDeployment", "UpdateStatus", "Verdict", "VersionRecords",
 	}
 	if slices.Sort(records); !slices.Equal(slices.Compact(records), want) {
 		t.Errorf("a deployer's write may change these records of a service: %v", records)

@@ -87,11 +87,11 @@ func TestExportLeavesOutAdviceAndExpiringResources(t *testing.T) {
 
 func TestHeldCanaryMustBeAccepted(t *testing.T) {
 	s := unfinished(t)
-	if err := s.write(t.Context(), nil, []string{"paused"}, Announcing); !errkind.Is(err, errkind.Refused) ||
+	if err := s.write(t.Context(), nil, []string{"stopped", "paused"}, Announcing); !errkind.Is(err, errkind.Refused) ||
 		!strings.HasSuffix(errkind.Hint(err), "--accept canary") {
 		t.Errorf("without acceptance: %v", err)
 	}
-	if err := s.write(t.Context(), nil, []string{"canary"}, Announcing); err != nil {
+	if err := s.write(t.Context(), nil, []string{"stopped", "canary"}, Announcing); err != nil {
 		t.Errorf("with acceptance: %v", err)
 	}
 }
@@ -111,11 +111,11 @@ func TestSecretVariablesMustBeAccepted(t *testing.T) {
 	if plan := strings.Join(warnings(s.Store.Root()), "\n"); !strings.Contains(plan, "service db: it has secrets as variables") {
 		t.Errorf("the plan is %q", plan)
 	}
-	err := s.write(t.Context(), nil, []string{"canary"}, Announcing)
+	err := s.write(t.Context(), nil, []string{"stopped", "canary"}, Announcing)
 	if !errkind.Is(err, errkind.Refused) || !strings.HasSuffix(errkind.Hint(err), "--accept db") {
 		t.Errorf("without acceptance: %v", err)
 	}
-	if err := s.write(t.Context(), nil, []string{"canary", "db"}, Announcing); err != nil {
+	if err := s.write(t.Context(), nil, []string{"stopped", "canary", "db"}, Announcing); err != nil {
 		t.Errorf("with acceptance: %v", err)
 	}
 }
