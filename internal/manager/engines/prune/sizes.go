@@ -72,8 +72,8 @@ func (i *image) frees(staying int64) int64 {
 	return int64(float64(going) * (float64(i.onDisk) / float64(max(i.unpacked(), 1))))
 }
 
-// stackSizes returns an upper bound for the size of each stack, since engines do not tell the sizes of layers. A stack is no larger than
-// any image that has it. If several have it, it is no larger than what any of them shares, and usually just that large.
+// stackSizes returns an upper bound for the size of each stack of layers, since engines report only the sizes of images. A stack is no
+// larger than any image that has it. If several images have it, it is at most the shared size of each, and usually exactly that.
 func (s *Survey) stackSizes() map[stack]int64 {
 	sizes := map[stack]int64{}
 	bound := func(st stack, size int64) {

@@ -35,7 +35,7 @@ func StaysStopped(name string) string {
 	return fmt.Sprintf("%s stays stopped; to start it: ctl service start %s", name, display.ShellWord(name))
 }
 
-// ofStopped counts the tasks of a stopped service that have yet to end, or to be told so. Nobody can wait for those on nodes that are down.
+// ofStopped counts the tasks of a stopped service that the managers have not shut down yet, or that are stopping on a node that is up.
 func ofStopped(tasks []*api.Task, nodes map[string]*api.Node) (c Count) {
 	for _, t := range tasks {
 		isStopping := task.OnNode(t) && nodes[t.NodeID] != nil && !task.Lost(t, nodes[t.NodeID])

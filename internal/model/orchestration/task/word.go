@@ -13,7 +13,7 @@ const (
 
 // StateWord returns the state of a task as ctl and the web UI show it.
 //
-// An engine reports exit code 0 as COMPLETE, also if it has stopped the container because of its health check. The managers can tell that
+// An engine reports exit code 0 as COMPLETE, also if it has stopped the container because of its health check. The managers know that
 // only if the check has never passed. So a task is not called complete if a check may have stopped it later, or if it should have kept
 // running. That includes most tasks whose check is in their image, where the managers do not see it.
 func StateWord(t *api.Task) string {

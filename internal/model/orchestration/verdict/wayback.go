@@ -294,7 +294,7 @@ func sharesItsFault(unfit *holdfast.Version, spec *api.ServiceSpec) bool {
 // CanariesAborted is why a release has not succeeded after a user has aborted the sound canaries of one of its services.
 const CanariesAborted = "its canaries were aborted"
 
-// HasOnlyAborts reports whether nothing else is wrong with a release that has the status "failed". People are told that it was aborted.
+// HasOnlyAborts reports whether a release has failed only because a user has aborted its canaries.
 func HasOnlyAborts(r *holdfast.Release) bool {
 	isFault := func(part string) bool { return !strings.HasSuffix(part, ": "+CanariesAborted) }
 	return !slices.ContainsFunc(strings.Split(r.GetFailure(), "; "), isFault)

@@ -45,8 +45,8 @@ type confirmView struct {
 	Doubt                    string    // why it is not known whether the action was done
 }
 
-// preview shows the plan of an action, or what became of it. Pages are not cached, so the browser's Back button asks again, and only the
-// request ID in the address tells that from a new wish.
+// preview shows the plan of an action, or what became of it. Pages are not cached, so the browser's Back button loads it again. The
+// request ID in the address shows that this is the same action, and not a new one.
 func preview(ctx context.Context, q *request) (confirmView, error) {
 	q.Still = true // what the user confirms must be what the user has read
 	if !q.form.Has("request") {
