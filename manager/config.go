@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/manager/docker/dockerserver"
+	"holdfast/internal/manager/docker"
 	"holdfast/internal/manager/member/listen"
 	"holdfast/internal/manager/server/receive"
 	"holdfast/manager/backup"
@@ -77,7 +77,7 @@ type Docker struct {
 
 // Check fails if the settings do not fit together. A manager checks that when it starts.
 func (d Docker) Check() error {
-	return (&dockerserver.Server{Addrs: d.Listen, Group: d.Group, Engine: d.Engine}).Check()
+	return (&docker.Server{Addrs: d.Listen, Group: d.Group, Engine: d.Engine}).Check()
 }
 
 // HTTP says where a manager serves resources as plain JSON.

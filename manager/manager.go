@@ -20,8 +20,8 @@ import (
 	"holdfast/internal/ca"
 	"holdfast/internal/cli/display"
 	"holdfast/internal/cli/manual"
+	"holdfast/internal/manager/docker"
 	"holdfast/internal/manager/docker/dockerapi"
-	"holdfast/internal/manager/docker/dockerserver"
 	"holdfast/internal/manager/engines/relay"
 	"holdfast/internal/manager/engines/relay/tunnel"
 	"holdfast/internal/manager/handlers/support"
@@ -51,7 +51,7 @@ type Manager struct {
 	listeners *listen.Listeners
 	open      listen.Connections
 	relays    relay.Door
-	docker    *dockerserver.Server
+	docker    *docker.Server
 	member    *peers.Member
 	servers   *listen.Servers // made by Run
 
@@ -244,7 +244,7 @@ func (m *Manager) answerEarly(_ context.Context, self *peers.Self) (err error) {
 	}
 	m.onClose(m.started)
 	cfg := m.cfg.Docker
-	m.docker = &dockerserver.Server{
+	m.docker = &docker.Server{
 		Addrs: cfg.Listen, Group: cfg.Group, Engine: cfg.Engine, Self: self, Vault: m.dir.Vault,
 		Guard: func(creds credentials.TransportCredentials) credentials.TransportCredentials { return m.guard(creds) },
 	}

@@ -14,8 +14,8 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/manager/docker/managerengine"
+	"holdfast/internal/manager/engines"
 	"holdfast/internal/manager/engines/plugins"
-	"holdfast/internal/manager/engines/workers"
 	"holdfast/internal/manager/handlers/support"
 	"holdfast/internal/manager/member/identity"
 	"holdfast/internal/manager/member/incarnation"
@@ -78,7 +78,7 @@ func (m *Manager) build() (map[string]component, error) {
 		Engine: strings.TrimPrefix(m.cfg.PluginEngine, "unix://"), Peers: member.Peers,
 		Connect: func(addr string) (grpc.ClientConnInterface, error) { return member.Proxy.ConnTo(addr) },
 	}
-	serving, err := workers.New(member, m.cfg.Gossip, m.metrics.Started, plugins.NewSecrets(dialer.Dial).Get)
+	serving, err := engines.NewWorkers(member, m.cfg.Gossip, m.metrics.Started, plugins.NewSecrets(dialer.Dial).Get)
 	if err != nil {
 		return nil, err
 	}

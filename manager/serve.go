@@ -17,11 +17,11 @@ import (
 	"holdfast/internal/manager/auth/rights"
 	"holdfast/internal/manager/docker/managerengine"
 	"holdfast/internal/manager/docker/storedlist"
+	"holdfast/internal/manager/engines"
 	"holdfast/internal/manager/engines/containerapi"
 	"holdfast/internal/manager/engines/dispatcher"
 	"holdfast/internal/manager/engines/plugins"
 	"holdfast/internal/manager/engines/relay"
-	"holdfast/internal/manager/engines/workers"
 	"holdfast/internal/manager/handlers/caapi"
 	"holdfast/internal/manager/handlers/clusterapi"
 	"holdfast/internal/manager/handlers/objectapi"
@@ -56,7 +56,7 @@ const digestKey = 32 // bytes
 type services struct {
 	member  *peers.Member
 	mode    *mode
-	workers *workers.Workers
+	workers *engines.Workers
 	guard   *incarnation.Guard
 	keeper  *identity.Keeper
 	feeder  *managerengine.Feeder

@@ -3,7 +3,6 @@ package rules
 import (
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/manager/rules/credentials"
 	"holdfast/internal/manager/rules/versionrecord"
 	"holdfast/internal/model/errcode"
 	"holdfast/internal/model/orchestration/progress"
@@ -80,7 +79,7 @@ func (from Source) rollBack(tx *store.Tx, old *api.Service, spec api.ServiceSpec
 	if err := Earlier.admit(tx, &old.Spec, &s.Spec); err != nil {
 		return nil, err
 	}
-	credentials.Keep(&s.Spec.Task, &old.Spec.Task)
+	KeepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if err := checkChangedSpec(tx, old, &s.Spec); err != nil {
 		return nil, errkind.Naming(err, store.Services.Noun(), old.Spec.Annotations.Name)
 	}

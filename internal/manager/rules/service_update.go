@@ -6,7 +6,6 @@ import (
 	"holdfast/api"
 	"holdfast/errkind"
 	"holdfast/internal/manager/rules/allocator"
-	"holdfast/internal/manager/rules/credentials"
 	"holdfast/internal/manager/rules/jobrun"
 	"holdfast/internal/manager/rules/olderclient"
 	"holdfast/internal/manager/rules/versionrecord"
@@ -45,7 +44,7 @@ func (from Source) replaceSpec(tx *store.Tx, id string, version *api.Version, sp
 	}
 	s := *old
 	s.Spec = *spec
-	credentials.Keep(&s.Spec.Task, &old.Spec.Task)
+	KeepCredentials(&s.Spec.Task, &old.Spec.Task)
 	if from == Edited || from == Declared { // the others are stored specs, which have all fields
 		olderclient.KeepUnknownSettings(tx, &old.Spec, &s.Spec)
 	}

@@ -5,7 +5,6 @@ import (
 
 	"holdfast/api"
 	"holdfast/errkind"
-	"holdfast/internal/manager/rules/credentials"
 	"holdfast/internal/manager/rules/olderclient"
 	"holdfast/internal/manager/rules/validate"
 	"holdfast/internal/model/errcode"
@@ -21,7 +20,7 @@ func CreateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 	}
 	if s := store.Services.Get(tx, t.ServiceID); s != nil {
 		c := *t
-		credentials.Keep(&c.Spec, &s.Spec.Task)
+		KeepCredentials(&c.Spec, &s.Spec.Task)
 		t = &c
 	}
 	err := validate.First(
@@ -46,7 +45,7 @@ func UpdateTask(tx *store.Tx, t *api.Task) (*api.Task, error) {
 		return nil, err
 	}
 	c := *t
-	credentials.Keep(&c.Spec, &old.Spec)
+	KeepCredentials(&c.Spec, &old.Spec)
 	// A client that does not know these fields sends the task back without them.
 	c.AssignedAt, c.SlotState = cmp.Or(c.AssignedAt, old.AssignedAt), olderclient.KeptSlotState(tx, old.SlotState, c.SlotState)
 	c.VolumeWait = cmp.Or(c.VolumeWait, old.VolumeWait) // only the volume controller lets a task use its volumes

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/api"
-	"holdfast/internal/manager/rules/credentials"
+	"holdfast/internal/manager/rules"
 	"holdfast/manager/state/store"
 )
 
@@ -26,7 +26,7 @@ func (d *deployment) withEarlierCredentials(spec *api.ServiceSpec) *api.ServiceS
 	}
 	slices.SortFunc(versions, func(a, b *api.Service) int { return cmp.Compare(b.Meta.SpecVersion.Index, a.Meta.SpecVersion.Index) })
 	for _, s := range versions {
-		credentials.Keep(&restored.Task, &s.Spec.Task)
+		rules.KeepCredentials(&restored.Task, &s.Spec.Task)
 	}
 	return &restored
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/errkind"
-	"holdfast/internal/manager/member/agreement"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft/transport"
 )
@@ -19,10 +18,10 @@ const hashInterval = time.Second
 // hashComparison holds the result of the last comparison.
 type hashComparison struct {
 	mu      sync.Mutex
-	finding agreement.Finding
+	finding hashFinding
 }
 
-func (h *hashComparison) set(f agreement.Finding) {
+func (h *hashComparison) set(f hashFinding) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.finding = f
@@ -54,7 +53,7 @@ func (m *Member) position() transport.Position {
 // CompareHashes compares this manager's state hash with those that the others report, until ctx ends. It returns an
 // error if most of them have a different state.
 func (m *Member) CompareHashes(ctx context.Context) error {
-	record := agreement.NewRecord()
+	record := newHashRecord()
 	ticker := time.NewTicker(hashInterval)
 	defer ticker.Stop()
 	for {
@@ -81,9 +80,9 @@ func (m *Member) CompareHashes(ctx context.Context) error {
 }
 
 // compare records what this manager and its peers report now, and returns the verdict.
-func compare(record *agreement.Record, self uint64, own transport.Position, at state.Applied,
+func compare(record *hashRecord, self uint64, own transport.Position, at state.Applied,
 	heard func(raftID uint64) (transport.Heard, bool),
-) agreement.Finding {
+) hashFinding {
 	var members, voters, others []uint64
 	for _, p := range at.Peers {
 		members = append(members, p.RaftID)
@@ -96,8 +95,8 @@ func compare(record *agreement.Record, self uint64, own transport.Position, at s
 	}
 	record.Keep(append(members, self))
 	note := func(member uint64, p transport.Position) {
-		record.Note(member, agreement.Point{Revision: p.Checkpoint, Hash: hex.EncodeToString(p.CheckpointHash)})
-		record.Note(member, agreement.Point{Revision: p.Revision, Hash: hex.EncodeToString(p.Hash)})
+		record.Note(member, hashPoint{Revision: p.Checkpoint, Hash: hex.EncodeToString(p.CheckpointHash)})
+		record.Note(member, hashPoint{Revision: p.Revision, Hash: hex.EncodeToString(p.Hash)})
 	}
 	note(self, own)
 	for _, id := range others {
@@ -108,7 +107,7 @@ func compare(record *agreement.Record, self uint64, own transport.Position, at s
 	return record.Judge(self, voters, others)
 }
 
-func errStateDiffers(self uint64, hostname string, f agreement.Finding) error {
+func errStateDiffers(self uint64, hostname string, f hashFinding) error {
 	return errkind.New(errkind.Internal,
 		"its state differs from that of most managers at revision %d, because of a fault in its memory, disk or program", f.Revision).
 		On("member", hostname).

@@ -6,7 +6,6 @@ import (
 
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
-	"holdfast/internal/manager/member/agreement"
 	"holdfast/manager/state"
 	"holdfast/manager/state/raft/transport"
 )
@@ -45,7 +44,7 @@ func TestHashesAreCompared(t *testing.T) {
 				p, ok := c.told[id]
 				return transport.Heard{Position: p}, ok
 			}
-			f := compare(agreement.NewRecord(), 1, position(130, "n", "c"), at, heard)
+			f := compare(newHashRecord(), 1, position(130, "n", "c"), at, heard)
 			var h hashComparison
 			h.set(f)
 			for id, want := range c.want {
@@ -58,7 +57,7 @@ func TestHashesAreCompared(t *testing.T) {
 			}
 		})
 	}
-	err := errStateDiffers(7, "m1", agreement.Finding{Revision: 128})
+	err := errStateDiffers(7, "m1", hashFinding{Revision: 128})
 	if !strings.Contains(err.Error(), "member m1") || !strings.Contains(err.Error(), "128") || !strings.Contains(errkind.Hint(err), "rm 7") {
 		t.Error(err)
 	}

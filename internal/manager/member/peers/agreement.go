@@ -1,14 +1,4 @@
-// Package agreement compares the state hashes that the members report. If a member's hash differs from that of a
-// majority of the voters, its state is wrong because of a fault in its memory, disk or program, and it must stop.
-//
-//	r := agreement.NewRecord()
-//	r.Note(member, agreement.Point{Revision: revision, Hash: hash}) // for each report
-//	if r.Judge(self, voters, others).Minority {
-//		// stop this member
-//	}
-//
-// A Record must be used by one goroutine at a time.
-package agreement
+package peers
 
 import "slices"
 
@@ -16,22 +6,23 @@ import "slices"
 // different revisions have one in common.
 const maxPoints = 8
 
-// Point is the state hash at a revision.
-type Point struct {
+// hashPoint is the state hash at a revision.
+type hashPoint struct {
 	Revision uint64
 	Hash     string
 }
 
-// Record holds the last reports of all members.
-type Record struct {
-	points map[uint64][]Point // by raft ID, newest last
+// hashRecord holds the last reports of all members. A member whose hash differs from that of a majority of the voters has a wrong state,
+// because of a fault in its memory, disk or program, and must stop. A record is used by one goroutine at a time.
+type hashRecord struct {
+	points map[uint64][]hashPoint // by raft ID, newest last
 }
 
-// NewRecord returns an empty record.
-func NewRecord() *Record { return &Record{points: map[uint64][]Point{}} }
+// newHashRecord returns an empty record.
+func newHashRecord() *hashRecord { return &hashRecord{points: map[uint64][]hashPoint{}} }
 
 // Note adds a member's report. A report without a hash is ignored.
-func (r *Record) Note(member uint64, p Point) {
+func (r *hashRecord) Note(member uint64, p hashPoint) {
 	reported := r.points[member]
 	if p.Hash == "" || slices.Contains(reported, p) {
 		return
@@ -43,7 +34,7 @@ func (r *Record) Note(member uint64, p Point) {
 }
 
 // Keep removes all members that are not in the list.
-func (r *Record) Keep(members []uint64) {
+func (r *hashRecord) Keep(members []uint64) {
 	for id := range r.points {
 		if !slices.Contains(members, id) {
 			delete(r.points, id)
@@ -52,7 +43,7 @@ func (r *Record) Keep(members []uint64) {
 }
 
 // at returns the hash that a member reported for a revision. If there are two, the later report counts.
-func (r *Record) at(member, revision uint64) (hash string, ok bool) {
+func (r *hashRecord) at(member, revision uint64) (hash string, ok bool) {
 	for _, p := range slices.Backward(r.points[member]) {
 		if p.Revision == revision {
 			return p.Hash, true
@@ -61,8 +52,8 @@ func (r *Record) at(member, revision uint64) (hash string, ok bool) {
 	return "", false
 }
 
-// Finding is the result of comparing a member's state with the others.
-type Finding struct {
+// hashFinding is the result of comparing a member's state with the others.
+type hashFinding struct {
 	Revision uint64   // newest revision with a difference
 	Equal    []uint64 // members with the same hash at the newest common revision
 	Differ   []uint64 // members with another hash there
@@ -73,8 +64,8 @@ type Finding struct {
 }
 
 // Judge compares the member self with the others.
-func (r *Record) Judge(self uint64, voters, others []uint64) Finding {
-	var f Finding
+func (r *hashRecord) Judge(self uint64, voters, others []uint64) hashFinding {
+	var f hashFinding
 	for _, other := range others {
 		revision, equal, ok := r.compare(self, other)
 		switch {
@@ -93,7 +84,7 @@ func (r *Record) Judge(self uint64, voters, others []uint64) Finding {
 }
 
 // compare compares two members at the newest revision for which both have reported a hash.
-func (r *Record) compare(a, b uint64) (revision uint64, equal, ok bool) {
+func (r *hashRecord) compare(a, b uint64) (revision uint64, equal, ok bool) {
 	for _, p := range r.points[a] {
 		if hash, reported := r.at(b, p.Revision); reported && p.Revision >= revision {
 			revision, equal, ok = p.Revision, hash == p.Hash, true
@@ -103,7 +94,7 @@ func (r *Record) compare(a, b uint64) (revision uint64, equal, ok bool) {
 }
 
 // count counts the voters' hashes at a revision.
-func (r *Record) count(self uint64, voters []uint64, revision uint64) (minority, split bool) {
+func (r *hashRecord) count(self uint64, voters []uint64, revision uint64) (minority, split bool) {
 	own, _ := r.at(self, revision)
 	counts, reported, most := map[string]int{}, 0, ""
 	for _, v := range voters {

@@ -1,5 +1,4 @@
-// Package dockerserver listens for the clients of Docker's API.
-package dockerserver
+package docker
 
 import (
 	"context"

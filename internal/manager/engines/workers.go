@@ -1,5 +1,4 @@
-// Package workers joins the parts of a manager that serve Docker Engines: the dispatcher, the logs of containers, and gossip.
-package workers
+package engines
 
 import (
 	"context"
@@ -16,7 +15,8 @@ import (
 	"holdfast/manager/state/store"
 )
 
-// Workers implements holdfast.WorkersServer. Its Leader is also a task of the leader.
+// Workers joins the dispatcher, the logs of containers, and gossip. It implements holdfast.WorkersServer, and its Leader
+// is also a task of the leader.
 type Workers struct {
 	*dispatcher.Leader
 	Dispatcher *dispatcher.Server
@@ -27,8 +27,8 @@ type Workers struct {
 	gossip *gossip.Gossip // nil if this manager takes no part
 }
 
-// New returns the parts. gossipAddr may be empty. started is called when a task runs, with the time since its creation.
-func New(m *peers.Member, gossipAddr string, started func(time.Duration), provide dispatcher.ProvideFunc) (w *Workers, err error) {
+// NewWorkers returns the parts. gossipAddr may be empty. started is called when a task runs, with the time since its creation.
+func NewWorkers(m *peers.Member, gossipAddr string, started func(time.Duration), provide dispatcher.ProvideFunc) (w *Workers, err error) {
 	w = &Workers{member: m}
 	w.Leader = &dispatcher.Leader{Store: m.Store, ClusterID: m.ClusterID, Clock: m.Clock, Started: started, Logger: m.Logger}
 	m.SetConfirmed(w.Confirmed)

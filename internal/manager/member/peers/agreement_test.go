@@ -1,17 +1,15 @@
-package agreement_test
+package peers
 
 import (
 	"fmt"
 	"slices"
 	"testing"
-
-	"holdfast/internal/manager/member/agreement"
 )
 
 func TestJudge(t *testing.T) {
-	type reported = map[uint64][]agreement.Point
-	at := func(revision uint64, hash string) agreement.Point {
-		return agreement.Point{Revision: revision, Hash: hash}
+	type reported = map[uint64][]hashPoint
+	at := func(revision uint64, hash string) hashPoint {
+		return hashPoint{Revision: revision, Hash: hash}
 	}
 	three, five := []uint64{1, 2, 3}, []uint64{1, 2, 3, 4, 5}
 	for name, c := range map[string]struct {
@@ -38,7 +36,7 @@ func TestJudge(t *testing.T) {
 		"a corrected report":    {reported{1: {at(1, "a")}, 2: {at(1, "x"), at(1, "a")}}, three, []uint64{2}, nil, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := agreement.NewRecord()
+			r := newHashRecord()
 			for member, points := range c.reported {
 				for _, p := range points {
 					r.Note(member, p)
@@ -53,11 +51,11 @@ func TestJudge(t *testing.T) {
 }
 
 func TestRecordIsBounded(t *testing.T) {
-	r := agreement.NewRecord()
+	r := newHashRecord()
 	for i := range uint64(1000) {
-		r.Note(1, agreement.Point{Revision: i, Hash: fmt.Sprint(i)})
-		r.Note(2, agreement.Point{Revision: i, Hash: fmt.Sprint(i)})
-		r.Note(2, agreement.Point{Revision: i}) // without a hash: ignored
+		r.Note(1, hashPoint{Revision: i, Hash: fmt.Sprint(i)})
+		r.Note(2, hashPoint{Revision: i, Hash: fmt.Sprint(i)})
+		r.Note(2, hashPoint{Revision: i}) // without a hash: ignored
 	}
 	if f := r.Judge(1, []uint64{1, 2}, []uint64{2}); len(f.Equal) != 1 {
 		t.Errorf("%+v", f)
