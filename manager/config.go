@@ -63,9 +63,8 @@ type Config struct {
 	// Ready is called once, when there is a leader and this manager has caught up with it. It may be nil.
 	Ready func(Ready)
 
-	embedded  bool             // Start or Launch runs it
-	handsBack bool             // it only serves sessions, so that workers learn where to go
-	clock     func() time.Time // default: time.Now
+	embedded bool             // Start or Launch runs it
+	clock    func() time.Time // default: time.Now
 }
 
 // Docker says where a manager serves Docker's API.

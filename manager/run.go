@@ -83,7 +83,7 @@ func (m *Manager) build() (map[string]component, error) {
 		return nil, err
 	}
 	s := &services{member: member, mode: m.chooseMode(), workers: serving, guard: incarnation.NewGuard(member, m.dir)}
-	s.handsBack, s.leading, s.plugins = m.cfg.handsBack, semaphore.NewWeighted(1), dialer
+	s.handsBack, s.leading, s.plugins = m.dir.IsStandIn(), semaphore.NewWeighted(1), dialer
 	s.handBack = &handback.Server{
 		Store: member.Store, ClusterID: member.ClusterID, RaftID: member.RaftID, Keys: member.Keys, Logger: member.Logger, Leading: s.leading,
 	}

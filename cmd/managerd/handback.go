@@ -5,17 +5,16 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"holdfast/api/holdfast"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/commandline"
+	"holdfast/internal/manager/swarm/handback"
 	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/clusterstate"
-	"holdfast/manager"
 )
 
 // handBackCommand returns the command that gives a cluster to Docker while no manager runs.
 func (p *program) handBackCommand() *cobra.Command {
-	o, keys, yes := manager.HandBackOptions{UnlockKey: askUnlockKey}, backupfile.Keys{}, false
+	o, keys, yes := handback.Offline{UnlockKey: askUnlockKey}, backupfile.Keys{}, false
 	var dryRun, abort bool
 	cmd := &cobra.Command{
 		Use:   "hand-back [BACKUP]",
@@ -40,36 +39,18 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 				}
 				o.Backup = args[0]
 			}
-			switch {
-			case abort:
+			if abort {
 				return p.abortHandBack(cmd.Context(), o, yes)
-			case dryRun:
-				planned, err := o.Plan(cmd.Context())
-				if err == nil {
-					p.printLines(clusterstate.HandBackPlan(planned.Plan))
-					err = clusterstate.CheckAccepted(planned.Plan, o.Accept)
-				}
-				return err
 			}
-			logger, err := (&options{logLevel: "error", logFormat: "auto"}).logger(p.stderr)
+			planned, err := o.Plan(cmd.Context())
 			if err != nil {
 				return err
 			}
-			done, err := manager.HandBack(cmd.Context(), o, logger, func(r *holdfast.HandBackResponse) error {
-				p.printLines(clusterstate.HandBackPlan(r))
-				if err := clusterstate.CheckAccepted(r, o.Accept); err != nil {
-					return err
-				}
-				if err := p.confirm(clusterstate.HandBackQuestion, yes); err != nil {
-					return err
-				}
-				p.printf("Waiting up to two minutes for the workers to connect.\n")
-				return nil
-			})
-			if err == nil {
-				p.printLines(clusterstate.HandBackDone(done))
+			p.printLines(clusterstate.HandBackPlan(planned.Plan))
+			if err := clusterstate.CheckAccepted(planned.Plan, o.Accept); err != nil || dryRun {
+				return err
 			}
-			return err
+			return p.handBack(cmd.Context(), planned, o.Accept, yes)
 		},
 	}
 	f := cmd.Flags()
@@ -88,7 +69,27 @@ The command works on a copy of the state, next to --state-dir. If it is interrup
 	return cmd
 }
 
-func (p *program) abortHandBack(ctx context.Context, o manager.HandBackOptions, yes bool) error {
+func (p *program) handBack(ctx context.Context, planned handback.Planned, accept []string, yes bool) error {
+	logger, err := (&options{logLevel: "error", logFormat: "auto"}).logger(p.stderr)
+	if err != nil {
+		return err
+	}
+	if err := p.confirm(clusterstate.HandBackQuestion, yes); err != nil {
+		return err
+	}
+
+	p.printf("Waiting up to two minutes for the workers to connect.\n")
+	if err := planned.Begin(); err != nil {
+		return err
+	}
+	done, err := runStandIn(ctx, planned.Copy, accept, logger)
+	if err == nil {
+		p.printLines(clusterstate.HandBackDone(done))
+	}
+	return err
+}
+
+func (p *program) abortHandBack(ctx context.Context, o handback.Offline, yes bool) error {
 	if err := p.confirm(clusterstate.AbortQuestion, yes); err != nil {
 		return err
 	}

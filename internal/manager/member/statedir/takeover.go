@@ -76,3 +76,16 @@ func (d *Dir) SetHandedBack(handedBack bool) error {
 	}
 	return d.remove(handedBackFile)
 }
+
+// standInFile is in the copy of a state from which a manager only hands that state back.
+const standInFile = "stand-in"
+
+// IsStandIn reports whether the manager with this directory only tells the workers where their new managers are. It must change nothing
+// else, whoever has started it.
+func (d *Dir) IsStandIn() bool { return d.has(standInFile) }
+
+// MarkStandIn makes IsStandIn true for the directory of a stopped manager.
+func MarkStandIn(path string) error {
+	d := Dir{path: path}
+	return d.write(standInFile, nil)
+}

@@ -139,7 +139,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 // Begin writes the copy from which a manager hands the state back, and keeps the stopped manager from starting.
 func (p Planned) Begin() error {
 	if p.begun {
-		return nil
+		return statedir.MarkStandIn(p.Dir)
 	}
 	if err := clusterstate.CheckAccepted(p.Plan, p.offline.Accept); err != nil {
 		return err
@@ -153,6 +153,9 @@ func (p Planned) Begin() error {
 	cluster.Spec.HoldFormat = false
 	incarnation := store.NextIncarnation(time.Now(), p.state.Root().Revision())
 	if err := recovery.Found(p.Dir, p.Addr, "hand-back", p.state, cluster, incarnation); err != nil {
+		return err
+	}
+	if err := statedir.MarkStandIn(p.Dir); err != nil {
 		return err
 	}
 	return p.offline.mark(true)

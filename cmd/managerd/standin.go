@@ -1,4 +1,4 @@
-package manager
+package main
 
 import (
 	"context"
@@ -13,41 +13,28 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/internal/manager/swarm/handback"
+	"holdfast/manager"
 )
 
-// HandBackOptions say which state is handed back.
-type HandBackOptions = handback.Offline
-
-// HandBack gives the state of a stopped manager, or of a backup, to the manager engines. A manager runs on a copy for that long, so that
-// workers learn the engines' addresses. Nothing happens before agree has accepted the plan. If HandBack fails, it can be called again,
-// or undone with HandBackOptions.Abort.
-func HandBack(
-	ctx context.Context, o HandBackOptions, logger *slog.Logger, agree func(*holdfast.HandBackResponse) error,
-) (done *holdfast.HandBackResponse, err error) {
-	c, err := o.Plan(ctx)
-	if err == nil {
-		err = agree(c.Plan)
-	}
-	if err == nil {
-		err = c.Begin()
-	}
-	if err != nil {
-		return nil, err
-	}
+// runStandIn runs a manager on the copy of a state until that is handed back, so that workers learn the engines' addresses. If it fails,
+// it can be called again.
+func runStandIn(ctx context.Context, c handback.Copy, accept []string, logger *slog.Logger) (done *holdfast.HandBackResponse, err error) {
 	sockets, err := os.MkdirTemp("", "holdfast")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(sockets)) }()
+
 	_, port, _ := net.SplitHostPort(c.Addr)
-	ready := make(chan Ready, 1)
-	m, err := Open(ctx, Config{
+	ready := make(chan manager.Ready, 1)
+	m, err := manager.Open(ctx, manager.Config{
 		StateDir: c.Dir, Control: filepath.Join(sockets, "s"), Remote: ":" + port, Advertise: c.Addr, UnlockKey: c.UnlockKey, Logger: logger,
-		Ready: func(r Ready) { ready <- r }, handsBack: true,
+		Ready: func(r manager.Ready) { ready <- r },
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	group, ctx := errgroup.WithContext(ctx)
 	running, stop := context.WithCancel(ctx)
 	group.Go(func() error { return m.Run(running) })
@@ -55,7 +42,7 @@ func HandBack(
 		defer stop()
 		select {
 		case r := <-ready:
-			done, err = askToHandBack(ctx, r.Control, o.Accept)
+			done, err = askToHandBack(ctx, r.Control, accept)
 			return err
 		case <-ctx.Done():
 			return ctx.Err()
