@@ -48,7 +48,6 @@ require (
 	google.golang.org/grpc v1.86.0
 	google.golang.org/protobuf v1.36.12
 	pgregory.net/rapid v1.3.0
-	sigs.k8s.io/yaml v1.6.0
 )
 
 require github.com/tailscale/hujson v0.0.0-20260727124030-b80ff77dac4f
@@ -85,7 +84,7 @@ require (
 	github.com/prometheus/procfs v0.23.0
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/xhit/go-str2duration/v2 v2.1.0 // indirect
-	go.yaml.in/yaml/v2 v2.4.5 // indirect
+	go.yaml.in/yaml/v2 v2.4.5
 	golang.org/x/net v0.65.0
 	golang.org/x/tools v0.53.0 // indirect
 )

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"holdfast/internal/cli/yamltext"
 )
 
 const templatePrefix = "go-template="
@@ -66,7 +68,7 @@ func (p Printer) document(data []byte, stream bool) error {
 		}
 		return p.Text(strings.TrimSuffix(text, "\n") + "\n")
 	case p.YAML:
-		data, err = toYAML(data)
+		data, err = yamltext.FromJSON(data)
 		if stream {
 			b.WriteString("---\n")
 		}

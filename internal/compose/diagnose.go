@@ -12,7 +12,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/schema"
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/cli/yamlhint"
+	"holdfast/internal/cli/yamltext"
 )
 
 // The functions in this file find the cause of errors in which compose-go names no key, or a wrong one. They run only after loading
@@ -61,10 +61,10 @@ func (s *sources) badText(err error) error {
 		if !strings.HasPrefix(err.Error(), "failed to parse "+f.Filename+": ") {
 			continue
 		}
-		if line, why := yamlhint.Encoding(err.Error(), string(f.Content)); line > 0 {
+		if line, why := yamltext.Encoding(err.Error(), string(f.Content)); line > 0 {
 			return &reworded{msg: fmt.Sprintf("%s: line %d: %s", f.Filename, line, why), err: err}
 		}
-		if hint := yamlhint.Pasted(string(f.Content)); hint != "" {
+		if hint := yamltext.Pasted(string(f.Content)); hint != "" {
 			return fmt.Errorf("%w%s", err, hint)
 		}
 	}

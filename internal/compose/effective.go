@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
-	"holdfast/internal/wire/jsonvalue"
+	"holdfast/internal/cli/yamltext"
 )
 
 // effective returns a Compose file with everything that is in the request: merged, with
@@ -31,10 +29,7 @@ func (c *converter) effective() (string, error) {
 		for key, one := range section {
 			section[key] = escapeDollars(one)
 		}
-		text, err := json.Marshal(map[string]any{name: section})
-		if err == nil {
-			text, err = yaml.JSONToYAML([]byte(jsonvalue.ForYAML(string(text)))) // it parses the JSON as YAML
-		}
+		text, err := yamltext.Compose(map[string]any{name: section})
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", name, err)
 		}

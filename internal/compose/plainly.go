@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"holdfast/internal/cli/yamlhint"
+	"holdfast/internal/cli/yamltext"
 )
 
 const (
@@ -77,7 +77,7 @@ func plainly(line string) string {
 	for _, r := range rewordings() {
 		line = r.pattern.ReplaceAllString(line, r.replacement)
 	}
-	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(yamlhint.WithSyntax(line), yamlType)
+	return regexp.MustCompile(`«[^»]*»`).ReplaceAllStringFunc(yamltext.WithSyntax(line), yamlType)
 }
 
 // withExtendsKey rewords an error about extends, so that it begins with the key as other errors do.

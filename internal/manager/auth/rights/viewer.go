@@ -1,16 +1,16 @@
 package rights
 
 import (
-	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v4"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/cli/yamltext"
 	"holdfast/internal/manager/server/call"
 	"holdfast/internal/model/hidden"
 )
@@ -112,28 +112,30 @@ func hide(v reflect.Value) {
 
 // withoutContent returns a Compose file without the data that is written in it. Of a file that it cannot read, it returns nothing.
 func withoutContent(compose string) string {
-	var file map[string]json.RawMessage
-	var configs map[string]map[string]json.RawMessage
+	var file map[string]any
 	if yaml.Unmarshal([]byte(compose), &file) != nil {
 		return ""
 	}
 	if file["configs"] == nil {
 		return compose
 	}
-	if json.Unmarshal(file["configs"], &configs) != nil {
+	configs, ok := file["configs"].(map[string]any)
+	if !ok {
 		return ""
 	}
-	isExtension := func(key string, _ json.RawMessage) bool { return strings.HasPrefix(key, "x-") } // an anchor there may have the data
+
+	isExtension := func(key string, _ any) bool { return strings.HasPrefix(key, "x-") } // an anchor there may have the data
 	maps.DeleteFunc(file, isExtension)
-	for _, config := range configs {
+	for _, value := range configs {
+		config, ok := value.(map[string]any)
+		if !ok && value != nil {
+			return ""
+		}
 		delete(config, "content")
 		maps.DeleteFunc(config, isExtension)
 	}
-	var err error
-	if file["configs"], err = json.Marshal(configs); err != nil {
-		return ""
-	}
-	text, err := yaml.Marshal(file)
+
+	text, err := yamltext.Compose(file)
 	if err != nil {
 		return ""
 	}

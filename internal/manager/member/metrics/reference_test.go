@@ -11,7 +11,7 @@ import (
 	"text/template"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v4"
 
 	"holdfast/internal/testsupport/manualtest"
 )

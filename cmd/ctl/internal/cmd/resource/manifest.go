@@ -16,7 +16,7 @@ import (
 	"holdfast/api"
 	"holdfast/internal/cli/display"
 	"holdfast/internal/cli/duration"
-	"holdfast/internal/cli/yamlhint"
+	"holdfast/internal/cli/yamltext"
 	"holdfast/internal/wire/jsonvalue"
 )
 
@@ -93,7 +93,7 @@ func parseManifest(file, text string) (all []declared, warnings []string, err er
 	for i, d := range documents {
 		all[i] = declared{Resource: &api.Resource{}, Position: fmt.Sprintf("%s:%d", file, d.line)}
 		if err := all[i].setFields(d.tree); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w%s", all[i].Position, err, yamlhint.Pasted(text))
+			return nil, nil, fmt.Errorf("%s: %w%s", all[i].Position, err, yamltext.Pasted(text))
 		}
 	}
 	return all, warnings, nil
@@ -119,7 +119,7 @@ func parseDocuments(file, text string, purpose purpose) (documents []document, w
 	if e, ok := errors.AsType[lineError](err); ok {
 		position = fmt.Sprintf("%s:%d", file, e.line)
 	}
-	return nil, nil, fmt.Errorf("%s: %w%s", position, err, yamlhint.Pasted(text))
+	return nil, nil, fmt.Errorf("%s: %w%s", position, err, yamltext.Pasted(text))
 }
 
 // checkUnique fails if a resource is given twice.

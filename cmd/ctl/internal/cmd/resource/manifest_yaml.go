@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"holdfast/internal/cli/yamlhint"
+	"holdfast/internal/cli/yamltext"
 	"holdfast/internal/host/textfile"
 )
 
@@ -75,11 +75,11 @@ func splitLines(text string) []string {
 }
 
 func explainSyntax(err error, text string) error {
-	if line, why := yamlhint.Encoding(err.Error(), text); line > 0 {
+	if line, why := yamltext.Encoding(err.Error(), text); line > 0 {
 		return errorAt(line, "%s", why)
 	}
 
-	why := yamlhint.WithSyntax(strings.TrimPrefix(err.Error(), "yaml: "))
+	why := yamltext.WithSyntax(strings.TrimPrefix(err.Error(), "yaml: "))
 	hidesBrace := regexp.MustCompile(`^[^#]*\{[^#]*: #[^ ][^{]*\}`).MatchString // as in {color: #f00}
 	if i := slices.IndexFunc(splitLines(text), hidesBrace); i >= 0 {
 		why += fmt.Sprintf("; in line %d, # begins a comment, so put the value in quotes", i+1)

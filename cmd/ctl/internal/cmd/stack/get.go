@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/spf13/cobra"
-	"sigs.k8s.io/yaml"
 
 	"holdfast/api/holdfast"
 	"holdfast/client"
@@ -12,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/yamltext"
 	"holdfast/internal/model/hidden"
 )
 
@@ -72,7 +72,7 @@ func printSpecs(p cli.Printer, r *holdfast.DeployRequest) error {
 	if err != nil {
 		return err
 	}
-	if specs, err = yaml.JSONToYAML(specs); err != nil {
+	if specs, err = yamltext.FromJSON(specs); err != nil {
 		return err
 	}
 	_, err = p.Out.Write(specs)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v4"
 )
 
 // edit is one change of a service, in the three forms in which an operator can make it. In each form, # stands for a value, which is 1 or

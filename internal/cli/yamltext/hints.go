@@ -1,7 +1,8 @@
-// Package yamlhint explains the errors of the YAML parser, for all readers of files that people write.
+// Package yamltext writes YAML that is read as it was meant, and explains the errors of the YAML parser.
 //
-//	message := yamlhint.WithSyntax(err.Error()) + yamlhint.Pasted(text)
-package yamlhint
+//	text, err := yamltext.FromJSON(data)
+//	message := yamltext.WithSyntax(err.Error()) + yamltext.Pasted(text)
+package yamltext
 
 import (
 	"fmt"

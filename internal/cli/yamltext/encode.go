@@ -1,4 +1,4 @@
-package cli
+package yamltext
 
 import (
 	"bytes"
@@ -19,36 +19,48 @@ const mayNotBeString = `(?i)^(` +
 	`|<<|=|:.+` + // the merge key, the default value of YAML 1.1, and Ruby's symbols
 	`)$`
 
-// toYAML returns JSON as YAML with the same values. A conversion through Go's numbers would round long ones.
-func toYAML(data []byte) ([]byte, error) {
+// FromJSON returns JSON as YAML in which every parser finds the same values. A conversion through Go's numbers would round long ones.
+func FromJSON(data []byte) ([]byte, error) {
 	var tree any
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	if err := d.Decode(&tree); err != nil {
 		return nil, err
 	}
+	ambiguous := regexp.MustCompile(mayNotBeString)
+	return encode(tree, func(s string) bool { return ambiguous.MatchString(s) || isUnsafeBlock(s) || hasOddSpace(s) })
+}
+
+// Compose returns a tree as the text of a Compose file, and changes the tree. Its numbers may be of the type json.Number.
+//
+// The text is part of the digest of a release. Another quote therefore makes the deployment of an unchanged file a new release.
+func Compose(tree map[string]any) ([]byte, error) {
+	return encode(tree, func(s string) bool { return strings.Contains(s, "\t") || isUnsafeBlock(s) })
+}
+
+func encode(tree any, needsQuotes func(string) bool) ([]byte, error) {
 	const indent = 2
-	return yaml.Dump(withLiterals(tree, regexp.MustCompile(mayNotBeString)),
+	return yaml.Dump(withLiterals(tree, needsQuotes),
 		yaml.WithIndent(indent), yaml.WithCompactSeqIndent(true), yaml.WithQuotePreference(yaml.QuoteLegacy))
 }
 
 // withLiterals replaces the numbers in a tree with YAML nodes, which are printed as they are written. It also marks strings for quoting.
-func withLiterals(tree any, ambiguous *regexp.Regexp) any {
+func withLiterals(tree any, needsQuotes func(string) bool) any {
 	switch tree := tree.(type) {
 	case json.Number:
 		return number(string(tree))
 	case string:
-		if ambiguous.MatchString(tree) || isUnsafeBlock(tree) || hasOddSpace(tree) {
+		if needsQuotes(tree) {
 			return quoted(tree)
 		}
 	case []any:
 		for i, element := range tree {
-			tree[i] = withLiterals(element, ambiguous)
+			tree[i] = withLiterals(element, needsQuotes)
 		}
 	case map[string]any:
 		members := map[any]any{}
 		for key, member := range tree {
-			members[withLiterals(key, ambiguous)] = withLiterals(member, ambiguous)
+			members[withLiterals(key, needsQuotes)] = withLiterals(member, needsQuotes)
 		}
 		return members
 	}
