@@ -9,6 +9,7 @@ import (
 
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 )
 
 type thing struct {
@@ -21,8 +22,8 @@ func view() cli.View[thing] {
 		ID:   func(t thing) string { return t.ID },
 		Name: func(t thing) string { return t.Name },
 		Columns: []cli.Column[thing]{
-			{Title: "ID", Value: func(t thing) string { return t.ID }},
-			{Title: "NAME", Value: func(t thing) string { return t.Name }},
+			{Title: "ID", Holds: holds.ID, Value: func(t thing) string { return t.ID }},
+			{Title: "NAME", Holds: holds.Name | holds.Essential, Value: func(t thing) string { return t.Name }},
 		},
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"holdfast/internal/cli/holds"
 )
 
 const (
@@ -28,6 +30,7 @@ type fitted struct {
 
 type fittedColumn struct {
 	Fit
+	holds holds.Content
 	index int      // in the whole table
 	cells []string // the title, and then one for each row; they have gone through Clean
 }
@@ -57,7 +60,7 @@ func (t *fitted) shrink() {
 		for row, cell := range c.cells[1:] {
 			c.cells[row+1] = c.brief(cell, t.now)
 		}
-		t.columns[i].Whole = c.Whole || isName(c.title()) || slices.ContainsFunc(c.cells, isShortTime)
+		t.columns[i].Whole = c.Whole || c.holds.Any(holds.Name|holds.Time)
 	}
 	if i := slices.IndexFunc(t.columns, func(c fittedColumn) bool { return c.Below }); i > 0 {
 		t.moveBelow(i)
@@ -101,46 +104,34 @@ func (t *fitted) print(out io.Writer) error {
 
 // brief returns the form that a value has on a terminal. Of an ID, that is the beginning, which commands accept.
 func (c fittedColumn) brief(cell string, now time.Time) string {
-	if isID(c.title()) && !c.Whole {
+	if c.holds.Any(holds.ID) && !c.Whole {
 		return string([]rune(cell)[:min(utf8.RuneCountInString(cell), ShortID)])
 	}
-	return onTerminal(c.title(), cell, now)
+	return onTerminal(c.holds, cell, now)
 }
 
 // onTerminal returns the form that a value has on a terminal, even if the table is not made to fit.
-func onTerminal(title, cell string, now time.Time) string {
-	if explains(title) || title == "OUTCOME" {
+func onTerminal(content holds.Content, cell string, now time.Time) string {
+	switch {
+	case content.Any(holds.Sentence | holds.Message | holds.Outcome):
 		return ForPeople(cell, now)
-	}
-	if at, err := time.Parse(time.RFC3339, cell); err == nil && !isName(title) {
-		return ShortTime(at, now)
+	case content.Any(holds.Time):
+		if at, err := time.Parse(time.RFC3339, cell); err == nil {
+			return ShortTime(at, now)
+		}
 	}
 	return cell
 }
 
-func isShortTime(cell string) bool {
-	_, withSeconds := time.Parse(recentLayout, cell)
-	_, withYear := time.Parse(distantLayout, cell)
-	return withSeconds == nil || withYear == nil
-}
+func (c fittedColumn) explains() bool { return c.holds.Any(holds.Sentence | holds.Message) }
 
-func isID(title string) bool { return title == "ID" || strings.HasSuffix(title, " ID") }
-
-// isName reports whether a column has names. They are never cut, because people pass them to the next command.
-func isName(title string) bool {
-	return slices.Contains([]string{"NAME", "HOSTNAME", "NODE", "TASK", "MANAGER", "KIND", "SERIAL"}, title)
-}
-
-// explains reports whether a column has sentences.
-func explains(title string) bool {
-	return slices.Contains([]string{"ERROR", "NOTE", "FAILURE", "MESSAGE"}, title)
-}
+func (c fittedColumn) mayBeCut() bool { return !c.Whole && !c.holds.Any(holds.ID) }
 
 // shortenImages leaves out the registries and the paths of images. The last part tells them apart.
 func (t *fitted) shortenImages() {
 	for _, c := range t.columns {
 		for row, cell := range c.cells {
-			if slash := strings.LastIndex(cell, "/"); c.title() == "IMAGE" && slash > 0 {
+			if slash := strings.LastIndex(cell, "/"); c.holds.Any(holds.Image) && slash > 0 {
 				c.cells[row] = cell[slash+1:]
 			}
 		}
@@ -150,8 +141,8 @@ func (t *fitted) shortenImages() {
 // shortenTitles leaves the first word of a title that is wider than its values.
 func (t *fitted) shortenTitles() {
 	for _, c := range t.columns {
-		first, rest, _ := strings.Cut(c.title(), " ")
-		needsRest := rest == "ID" || rest == "BY"
+		first, _, _ := strings.Cut(c.title(), " ")
+		needsRest := c.WholeTitle || c.holds.Any(holds.ID)
 		if !needsRest && widest(c.cells[:1]) > widest(c.cells[1:]) {
 			c.cells[0] = first
 		}
@@ -161,7 +152,7 @@ func (t *fitted) shortenTitles() {
 // moveExplanations saves the last column that explains something from being cut: it is what the user is looking for.
 func (t *fitted) moveExplanations() {
 	for i, c := range slices.Backward(t.columns) {
-		if i > 0 && explains(c.title()) {
+		if i > 0 && c.explains() {
 			t.moveBelow(i)
 			return
 		}
@@ -175,7 +166,7 @@ func (t *fitted) moveBelow(i int) {
 
 // dropEmptyExplanations leaves out the columns for sentences that no row has.
 func (t *fitted) dropEmptyExplanations() {
-	t.columns = slices.DeleteFunc(t.columns, func(c fittedColumn) bool { return explains(c.title()) && widest(c.cells[1:]) == 0 })
+	t.columns = slices.DeleteFunc(t.columns, func(c fittedColumn) bool { return c.explains() && widest(c.cells[1:]) == 0 })
 }
 
 // explanation returns the lines below a row.
@@ -187,7 +178,7 @@ func (t *fitted) explanation(cell func(fittedColumn) string) (lines string) {
 		}
 
 		// A message is what somebody has written about a row. Without its title, it would read as a statement of ctl.
-		if c.title() == "MESSAGE" {
+		if c.holds.Any(holds.Message) {
 			text = "message: " + text
 		}
 		lines += Wrap(text, "  ", "  ", t.width)
@@ -208,12 +199,9 @@ func (t *fitted) dropOptional() {
 // dropLeastTelling leaves out columns, from the right, until cutting can make the table fit. The first one stays, and so do those that
 // say what a row is and how it is doing.
 func (t *fitted) dropLeastTelling() {
-	telling := []string{
-		"NAME", "HOSTNAME", "STATUS", "STATE", "CURRENT", "CURRENT STATE", "REPLICAS", "READY", "SINCE", "OUTCOME", "CHANGED", "VERSION",
-	}
 	kept := slices.Clone(t.columns)
 	for i := len(kept) - 1; i > 0 && t.leastWidth(kept) > t.width; i-- {
-		if !slices.Contains(telling, kept[i].title()) {
+		if !kept[i].holds.Any(holds.Essential) {
 			kept = slices.Delete(kept, i, i+1)
 		}
 	}
@@ -224,10 +212,10 @@ func (t *fitted) dropLeastTelling() {
 func (t *fitted) leastWidth(columns []fittedColumn) int {
 	total := t.gap * (len(columns) - 1)
 	for _, c := range columns {
-		if c.Whole || isID(c.title()) {
-			total += widest(c.cells)
-		} else {
+		if c.mayBeCut() {
 			total += min(widest(c.cells), narrowest)
+		} else {
+			total += widest(c.cells)
 		}
 	}
 	return total
@@ -242,7 +230,7 @@ func (t *fitted) cut() {
 	for range t.excess() {
 		chosen := -1
 		for i, c := range t.columns {
-			if widths[i] > narrowest && !c.Whole && !isID(c.title()) && (chosen < 0 || widths[i] >= widths[chosen]) {
+			if widths[i] > narrowest && c.mayBeCut() && (chosen < 0 || widths[i] >= widths[chosen]) {
 				chosen = i
 			}
 		}

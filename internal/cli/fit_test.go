@@ -7,7 +7,20 @@ import (
 	"time"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 )
+
+// headings declares the columns of the tests. Any other title holds text.
+func headings(titles ...string) (all []cli.Heading) {
+	contents := map[string]holds.Content{
+		"ID": holds.ID, "NAME": holds.Name | holds.Essential, "WHEN": holds.Time, "IMAGE": holds.Image, "MESSAGE": holds.Message,
+		"FAILURE": holds.Sentence, "ERROR": holds.Sentence, "STATUS": holds.Essential, "STATE": holds.Essential,
+	}
+	for _, title := range titles {
+		all = append(all, cli.Heading{Title: title, Holds: contents[title], Fit: cli.Fit{Optional: title == "ID"}})
+	}
+	return all
+}
 
 func TestFit(t *testing.T) {
 	const id = "0123456789abcdefghijklmno"
@@ -29,6 +42,10 @@ func TestFit(t *testing.T) {
 		"a message and a failure go below": {
 			18, "NAME|MESSAGE|FAILURE\nweb|commit 1a2b3c4|its tasks exit", "NAME\nweb\n  message: commit\n  1a2b3c4\n  its tasks exit\n",
 		},
+		"a title or a cell alone decides nothing": {
+			200, "NODE ID|NOTE|VALUE\n" + id + "||2024-03-05T10:00:07Z",
+			"NODE ID" + strings.Repeat(" ", 21) + "NOTE   VALUE\n" + id + "          2024-03-05T10:00:07Z\n",
+		},
 		"the least telling goes": {20, "NAME|DRIVER|STATUS\nlong-name|long-driver|long-state", "NAME       STATUS\nlong-name  lo…-state\n"},
 		"an error goes below its row": {
 			20, "NAME|ERROR\na|no suitable node for this task\nb|", "NAME\na\n  no suitable node\n  for this task\nb\n",
@@ -40,7 +57,7 @@ func TestFit(t *testing.T) {
 		}
 		var out bytes.Buffer
 		p := cli.Printer{Out: &out, Width: c.width, Now: time.Date(2024, 4, 1, 0, 0, 0, 0, time.UTC)}
-		if err := p.Table(rows[0], rows[1:]...); err != nil || out.String() != c.want {
+		if err := p.Table(headings(rows[0]...), rows[1:]...); err != nil || out.String() != c.want {
 			t.Errorf("%s: got %v\n%swant\n%s", name, err, &out, c.want)
 		}
 	}
@@ -48,7 +65,7 @@ func TestFit(t *testing.T) {
 
 func TestStreamFits(t *testing.T) {
 	var out bytes.Buffer
-	s, err := cli.NewStream(cli.Printer{Out: &out, Width: 24}, []string{"ID", "NAME", "STATE", "MESSAGE"},
+	s, err := cli.NewStream(cli.Printer{Out: &out, Width: 24}, headings("ID", "NAME", "STATE", "MESSAGE"),
 		[]string{strings.Repeat("x", 25), strings.Repeat("x", 12), "running"})
 	if err == nil {
 		err = s.Print([]string{"0123456789abcdefghijklmno", "shop_backend_worker.12", "running", "why"})

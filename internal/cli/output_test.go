@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 )
 
 func TestOutput(t *testing.T) {
@@ -40,7 +41,7 @@ func TestOutput(t *testing.T) {
 
 func TestExplanationsAreNotCut(t *testing.T) {
 	v := view()
-	v.Columns[1].Title = "ERROR"
+	v.Columns[1].Title, v.Columns[1].Holds = "ERROR", holds.Sentence
 	for width, want := range map[int]string{
 		21: "ID   ERROR\n1    no suitable node\n2\n",
 		20: "ID\n1\n  no suitable node\n2\n",

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"holdfast/internal/cli/holds"
 )
 
 // Format is an output format.
@@ -92,11 +94,19 @@ func (p Printer) ID(id string) string {
 // Column is a column of a table.
 type Column[T any] struct {
 	Title string
+	Holds holds.Content
 	Value func(T) string
 	// Brief, if set, is the value in a table that is made to fit a terminal.
 	Brief func(T) string
 	// TerminalTitle, if set, is a better title than the one that scripts know.
 	TerminalTitle string
+	Fit
+}
+
+// Heading is a column of a table whose rows are lists of cells.
+type Heading struct {
+	Title string
+	Holds holds.Content
 	Fit
 }
 
@@ -106,6 +116,8 @@ type Fit struct {
 	Whole    bool // it is never cut: a part would be of no use
 	Optional bool // it is left out before others are cut
 	Below    bool // its cells go below their rows
+	// WholeTitle says that the first word of the title would mislead.
+	WholeTitle bool
 }
 
 // Where says in which tables a column is.
@@ -178,7 +190,7 @@ func printLines[T any](p Printer, v View[T], items []T) error {
 		for _, c := range v.Columns {
 			cell := c.Value(item)
 			if p.Width > 0 {
-				cell = onTerminal(c.Title, cell, p.Now)
+				cell = onTerminal(c.Holds, cell, p.Now)
 			}
 			rows[i] = append(rows[i], cell)
 		}
@@ -193,16 +205,17 @@ func fit[T any](p Printer, columns []Column[T], items []T) *fitted {
 		for _, item := range items {
 			cells = append(cells, Clean(c.Value(item)))
 		}
-		t.columns = append(t.columns, fittedColumn{Fit: c.Fit, cells: cells})
+		t.columns = append(t.columns, fittedColumn{Fit: c.Fit, holds: c.Holds, cells: cells})
 	}
 	return t
 }
 
 // Table prints rows with a header, and makes them fit a terminal.
-func (p Printer) Table(titles []string, rows ...[]string) error {
+func (p Printer) Table(headings []Heading, rows ...[]string) error {
 	var v View[[]string]
-	for i, title := range titles {
-		v.Columns = append(v.Columns, Column[[]string]{Title: title, Value: func(row []string) string { return row[i] }})
+	for i, h := range headings {
+		cell := func(row []string) string { return row[i] }
+		v.Columns = append(v.Columns, Column[[]string]{Title: h.Title, Holds: h.Holds, Value: cell, Fit: h.Fit})
 	}
 	p.Format = Table
 	return printLines(p, v, rows)

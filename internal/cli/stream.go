@@ -12,15 +12,19 @@ type Stream struct {
 }
 
 // NewStream prints the titles and the first rows. typical has cells that leave room for later rows, so that columns hardly ever move.
-func NewStream(p Printer, titles, typical []string, first ...[]string) (*Stream, error) {
+func NewStream(p Printer, headings []Heading, typical []string, first ...[]string) (*Stream, error) {
 	s := &Stream{rows: NewRows(p.Out)}
 	if !p.Fits() {
+		var titles []string
+		for _, h := range headings {
+			titles = append(titles, h.Title)
+		}
 		s.rows.Widen(typical...)
 		return s, s.rows.Print(append([][]string{titles}, first...)...)
 	}
 	s.layout = &fitted{width: p.Width, gap: gap, now: p.Now}
-	for i, title := range titles {
-		c := fittedColumn{index: i, cells: []string{title}, Fit: Fit{Optional: title == "ID", Whole: title == "REVISION"}}
+	for i, h := range headings {
+		c := fittedColumn{index: i, cells: []string{h.Title}, holds: h.Holds, Fit: h.Fit}
 		for _, row := range append(slices.Clip(first), typical) {
 			if i < len(row) {
 				c.cells = append(c.cells, Clean(row[i]))
@@ -55,7 +59,7 @@ func (s *Stream) Print(row []string) error {
 	for i, c := range s.layout.columns {
 		cell, width := brief(c), s.rows.widths[i]
 		switch {
-		case c.Whole || isID(c.title()):
+		case !c.mayBeCut():
 		case i == len(s.layout.columns)-1:
 			cell = cutCell(cell, max(room, narrowest))
 		default:

@@ -8,13 +8,14 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/cli/holds"
 )
 
 // An extension defines a kind of resource. The extension's name is the name of that kind.
 func extension() Description[*api.Extension] {
 	return Description[*api.Extension]{
 		UniqueNames: true,
-		Columns:     []Column[*api.Extension]{{"DESCRIPTION", (*api.Extension).GetDescription}},
+		Columns:     []Column[*api.Extension]{{"DESCRIPTION", holds.Text, (*api.Extension).GetDescription}},
 		Check: func(v View, old, now *api.Extension) error {
 			switch {
 			case old == nil, now != nil && changesOnlySettings(old, now):

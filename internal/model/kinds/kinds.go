@@ -19,6 +19,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
+	"holdfast/internal/cli/holds"
 )
 
 // Object is an object of any kind.
@@ -56,7 +57,7 @@ type Description[T Typed[T]] struct {
 	State func(T) string
 	// NameTitle is the title of the column for names. The default is NAME.
 	NameTitle string
-	// Columns are the columns in ctl's lists, in addition to ID and name.
+	// Columns are the columns in ctl's lists, in addition to ID and name. Those of services are in ctl's package servicelist.
 	Columns []Column[T]
 	// Redact returns a copy of an object without the data that clients may not see.
 	Redact func(T) T
@@ -87,6 +88,7 @@ type Field[T any] struct {
 // Column is a column in a list.
 type Column[T any] struct {
 	Title string
+	Holds holds.Content
 	Value func(T) string
 }
 
@@ -177,9 +179,9 @@ func describe[T Typed[T]](number holdfast.Kind, noun string, d Description[T]) *
 	for _, f := range d.Fields {
 		k.Fields = append(k.Fields, Field[Object]{Name: f.Name, Values: untyped(f.Values), Scan: f.Scan, Unique: f.Unique, Number: f.Number})
 	}
-	k.Columns = []Column[Object]{{"ID", Object.GetID}, {cmp.Or(d.NameTitle, "NAME"), k.Name}}
+	k.Columns = []Column[Object]{{"ID", holds.ID, Object.GetID}, {cmp.Or(d.NameTitle, "NAME"), holds.Name | holds.Essential, k.Name}}
 	for _, c := range d.Columns {
-		k.Columns = append(k.Columns, Column[Object]{Title: c.Title, Value: untyped(c.Value)})
+		k.Columns = append(k.Columns, Column[Object]{Title: c.Title, Holds: c.Holds, Value: untyped(c.Value)})
 	}
 	return k
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/wire/clusterformat"
 )
 
@@ -25,9 +26,9 @@ func localVolume() Description[*api.LocalVolume] {
 		},
 		State: StateOfCopy,
 		Columns: []Column[*api.LocalVolume]{
-			{"NODE", NodeOfCopy},
-			{"COPY", StateOfCopy},
-			{"WRITERS", writingSlots},
+			{"NODE", holds.Name, NodeOfCopy},
+			{"COPY", holds.Text, StateOfCopy},
+			{"WRITERS", holds.Text, writingSlots},
 			created[*api.LocalVolume](),
 		},
 	}

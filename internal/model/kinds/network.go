@@ -6,6 +6,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 func network() Description[*api.Network] {
@@ -18,9 +19,9 @@ func network() Description[*api.Network] {
 			{Name: "ingress", Values: func(n *api.Network) []string { return map[bool][]string{true: {"true"}}[n.Spec.Ingress] }},
 		},
 		Columns: []Column[*api.Network]{
-			{"DRIVER", func(n *api.Network) string { return cmp.Or(n.DriverState.GetName(), n.Spec.DriverConfig.GetName()) }},
-			{"SUBNETS", subnets},
-			{"LABELS", func(n *api.Network) string { return display.Labels(n.Spec.Annotations.Labels) }},
+			{"DRIVER", holds.Text, func(n *api.Network) string { return cmp.Or(n.DriverState.GetName(), n.Spec.DriverConfig.GetName()) }},
+			{"SUBNETS", holds.Text, subnets},
+			{"LABELS", holds.Text, func(n *api.Network) string { return display.Labels(n.Spec.Annotations.Labels) }},
 		},
 	}
 }

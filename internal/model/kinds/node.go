@@ -3,6 +3,7 @@ package kinds
 import (
 	"holdfast/api"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/host/hostaddr"
 )
 
@@ -25,9 +26,9 @@ func node() Description[*api.Node] {
 		},
 		State: func(n *api.Node) string { return display.Word(n.Status.State) },
 		Columns: []Column[*api.Node]{
-			{"STATUS", func(n *api.Node) string { return display.Word(n.Status.State) }},
-			{"AVAILABILITY", func(n *api.Node) string { return display.Word(n.Spec.Availability) }},
-			{"MANAGER STATUS", managerStatus},
+			{"STATUS", holds.Essential, func(n *api.Node) string { return display.Word(n.Status.State) }},
+			{"AVAILABILITY", holds.Text, func(n *api.Node) string { return display.Word(n.Spec.Availability) }},
+			{"MANAGER STATUS", holds.Text, managerStatus},
 		},
 	}
 }

@@ -2,6 +2,7 @@ package kinds
 
 import (
 	"holdfast/api"
+	"holdfast/internal/cli/holds"
 )
 
 func release() Description[*api.Release] {
@@ -11,8 +12,8 @@ func release() Description[*api.Release] {
 		Fields:   []Field[*api.Release]{stack[*api.Release]()},
 		Columns: []Column[*api.Release]{
 			created[*api.Release](),
-			{"ACTOR", (*api.Release).GetActor},
-			{"MESSAGE", (*api.Release).GetMessage},
+			{"ACTOR", holds.Text, (*api.Release).GetActor},
+			{"MESSAGE", holds.Message, (*api.Release).GetMessage},
 		},
 	}
 }

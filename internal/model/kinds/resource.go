@@ -12,6 +12,7 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/errcode"
 )
 
@@ -46,7 +47,7 @@ func resource() Description[*api.Resource] {
 			{Name: FieldOwner, Values: ownerKeys},
 			{Name: FieldDeleting, Values: deletingKeys},
 		},
-		Columns: []Column[*api.Resource]{{"KIND", (*api.Resource).GetKind}},
+		Columns: []Column[*api.Resource]{{"KIND", holds.Name, (*api.Resource).GetKind}},
 		Keys: func(r *api.Resource) *api.Resource {
 			return &api.Resource{ID: r.ID, Meta: r.Meta, Annotations: api.Annotations{Name: r.Annotations.Name}, Kind: r.Kind}
 		},

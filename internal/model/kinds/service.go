@@ -1,7 +1,6 @@
 package kinds
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -27,11 +26,6 @@ func service() Description[*api.Service] {
 		},
 		Redact:  redactService,
 		MayHide: servicespec.MayHaveCredentials,
-		Columns: []Column[*api.Service]{
-			{"MODE", func(s *api.Service) string { return ServiceMode(&s.Spec) }},
-			{"IMAGE", func(s *api.Service) string { return s.Spec.Task.GetContainer().GetImage() }},
-			{"PORTS", servicePorts},
-		},
 	}
 }
 
@@ -134,21 +128,12 @@ func SetServiceMode(s *api.ServiceSpec, mode string, replicas uint64) bool {
 	return true
 }
 
-// servicePorts returns the ports that the cluster assigned to a service or, if there are none, those in its spec.
-func servicePorts(s *api.Service) string {
-	ports := s.Endpoint.GetPorts()
-	if len(ports) == 0 {
-		ports = s.Spec.Endpoint.GetPorts()
+// ServicePorts returns the ports that the cluster assigned to a service or, if there are none, those in its spec.
+func ServicePorts(s *api.Service) []*api.PortConfig {
+	if ports := s.Endpoint.GetPorts(); len(ports) > 0 {
+		return ports
 	}
-	var all []string
-	for _, p := range ports {
-		target := fmt.Sprintf("%d/%s", p.TargetPort, display.Word(p.Protocol))
-		if p.PublishedPort != 0 {
-			target = fmt.Sprintf("*:%d->%s", p.PublishedPort, target)
-		}
-		all = append(all, target)
-	}
-	return strings.Join(all, ", ")
+	return s.Spec.Endpoint.GetPorts()
 }
 
 // WithTasks returns a copy of a spec with other tasks and ports.

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/servicespec"
 )
 
@@ -59,11 +60,11 @@ func task() Description[*api.Task] {
 		MayHide: servicespec.MayHaveCredentials,
 		State:   func(t *api.Task) string { return display.Word(t.Status.State) },
 		Columns: []Column[*api.Task]{
-			{"IMAGE", func(t *api.Task) string { return t.Spec.GetContainer().GetImage() }},
-			{"NODE", (*api.Task).GetNodeID},
-			{"DESIRED STATE", func(t *api.Task) string { return display.Word(t.DesiredState) }},
-			{"CURRENT STATE", func(t *api.Task) string { return display.Word(t.Status.State) }},
-			{"ERROR", func(t *api.Task) string { return t.Status.Err }},
+			{"IMAGE", holds.Image, func(t *api.Task) string { return t.Spec.GetContainer().GetImage() }},
+			{"NODE", holds.Name, (*api.Task).GetNodeID},
+			{"DESIRED STATE", holds.Text, func(t *api.Task) string { return display.Word(t.DesiredState) }},
+			{"CURRENT STATE", holds.Essential, func(t *api.Task) string { return display.Word(t.Status.State) }},
+			{"ERROR", holds.Sentence, func(t *api.Task) string { return t.Status.Err }},
 		},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 // StackLabel is the label whose value is the name of the stack that an object belongs to.
@@ -28,11 +29,11 @@ func stack[T Typed[T]]() Field[T] {
 }
 
 func created[T Typed[T]]() Column[T] {
-	return Column[T]{"CREATED", func(o T) string { return display.Time(o.GetMeta().CreatedAt) }}
+	return Column[T]{"CREATED", holds.Time, func(o T) string { return display.Time(o.GetMeta().CreatedAt) }}
 }
 
 func updated[T Typed[T]]() Column[T] {
-	return Column[T]{"UPDATED", func(o T) string { return display.Time(o.GetMeta().UpdatedAt) }}
+	return Column[T]{"UPDATED", holds.Time, func(o T) string { return display.Time(o.GetMeta().UpdatedAt) }}
 }
 
 // one returns a list with s, or nil if s is empty.

@@ -7,6 +7,7 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/clustervolume"
 	"holdfast/internal/model/errcode"
 )
@@ -20,10 +21,10 @@ func volume() Description[*api.Volume] {
 			{Name: FieldVolumeNode, Values: volumeNodes, Scan: true},
 		},
 		Columns: []Column[*api.Volume]{
-			{"GROUP", func(o *api.Volume) string { return o.Spec.Group }},
-			{"DRIVER", func(o *api.Volume) string { return o.Spec.Driver.GetName() }},
-			{"AVAILABILITY", func(o *api.Volume) string { return display.Word(o.Spec.Availability) }},
-			{"STATUS", clustervolume.Status},
+			{"GROUP", holds.Text, func(o *api.Volume) string { return o.Spec.Group }},
+			{"DRIVER", holds.Text, func(o *api.Volume) string { return o.Spec.Driver.GetName() }},
+			{"AVAILABILITY", holds.Text, func(o *api.Volume) string { return display.Word(o.Spec.Availability) }},
+			{"STATUS", holds.Essential, clustervolume.Status},
 		},
 		Check: checkVolume,
 	}

@@ -12,9 +12,11 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/docker"
+	"holdfast/cmd/ctl/internal/command/servicelist"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -77,7 +79,7 @@ func PrintList(ctx context.Context, env *Env, c *client.Client, k *kinds.Kind, o
 	}
 	switch k.Number {
 	case holdfast.Kind_KIND_SERVICE:
-		return docker.Services(nil).PrintObjects(p, format, objects)
+		return servicelist.Facts{}.Placeholders().PrintObjects(p, format, objects)
 	case holdfast.Kind_KIND_NETWORK:
 		return docker.Networks(env.noTrunc).PrintObjects(p, format, objects)
 	case holdfast.Kind_KIND_SECRET:
@@ -136,22 +138,22 @@ func Of[T kinds.Object, V any](f func(T) V) func(kinds.Object) V {
 	return func(o kinds.Object) V { return f(o.(T)) } //nolint:errcheck // see above
 }
 
-// wideColumns returns the columns that -o wide adds for a kind.
-func wideColumns(k *kinds.Kind) []cli.Column[kinds.Object] {
+// wideColumns returns the columns that -o wide adds to the usual ones of a kind.
+func wideColumns(k *kinds.Kind, usual []kinds.Column[kinds.Object]) []cli.Column[kinds.Object] {
 	var all []cli.Column[kinds.Object]
-	add := func(title string, value func(kinds.Object) string) {
-		if !slices.ContainsFunc(k.Columns, func(c kinds.Column[kinds.Object]) bool { return c.Title == title }) {
-			all = append(all, cli.Column[kinds.Object]{Title: title, Value: value})
+	add := func(title string, content holds.Content, value func(kinds.Object) string) {
+		if !slices.ContainsFunc(usual, func(c kinds.Column[kinds.Object]) bool { return c.Title == title }) {
+			all = append(all, cli.Column[kinds.Object]{Title: title, Holds: content, Value: value})
 		}
 	}
 	switch k.Number {
 	case holdfast.Kind_KIND_NODE:
-		add("ADDRESS", Of(func(n *api.Node) string { return n.Status.Addr }))
-		add("ENGINE VERSION", Of(func(n *api.Node) string { return n.Description.GetEngine().GetEngineVersion() }))
+		add("ADDRESS", holds.Text, Of(func(n *api.Node) string { return n.Status.Addr }))
+		add("ENGINE VERSION", holds.Text, Of(func(n *api.Node) string { return n.Description.GetEngine().GetEngineVersion() }))
 	case holdfast.Kind_KIND_TASK:
-		add("PORTS", Of(docker.TaskPorts))
+		add("PORTS", holds.Text, Of(docker.TaskPorts))
 	}
-	add("CREATED", func(o kinds.Object) string { return display.Time(o.GetMeta().CreatedAt) })
-	add("LABELS", func(o kinds.Object) string { return display.Labels(k.Labels(o)) })
+	add("CREATED", holds.Time, func(o kinds.Object) string { return display.Time(o.GetMeta().CreatedAt) })
+	add("LABELS", holds.Text, func(o kinds.Object) string { return display.Labels(k.Labels(o)) })
 	return all
 }

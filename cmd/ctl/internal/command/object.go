@@ -9,9 +9,11 @@ import (
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/client"
+	"holdfast/cmd/ctl/internal/command/servicelist"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/task"
 )
@@ -46,13 +48,22 @@ func Nouns() []string {
 
 // ViewOf returns the columns that are printed for a kind.
 func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
-	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: func(o kinds.Object) string { return PrintedName(k, o) }, Wide: wideColumns(k)}
+	if k.Number == holdfast.Kind_KIND_SERVICE {
+		return ViewWith(k, servicelist.Stored())
+	}
+	return ViewWith(k, k.Columns)
+}
+
+// ViewWith is ViewOf with other columns than those of the kind.
+func ViewWith(k *kinds.Kind, columns []kinds.Column[kinds.Object]) cli.View[kinds.Object] {
+	v := cli.View[kinds.Object]{ID: kinds.Object.GetID, Name: func(o kinds.Object) string { return PrintedName(k, o) }}
+	v.Wide = wideColumns(k, columns)
 	v.Order = func(a, b kinds.Object) int { return display.CompareNames(FullName(k, a), FullName(k, b)) }
 
-	for _, c := range k.Columns {
-		column := cli.Column[kinds.Object]{Title: c.Title, Value: c.Value}
+	for _, c := range columns {
+		column := cli.Column[kinds.Object]{Title: c.Title, Holds: c.Holds, Value: c.Value}
 		switch {
-		case c.Title == "IMAGE":
+		case c.Holds.Any(holds.Image):
 			column.Brief = func(o kinds.Object) string { return display.ShortImage(c.Value(o)) }
 		case c.Title == "NAME" && k.Number == holdfast.Kind_KIND_TASK: // it ends with the ID, which has a column of its own
 			column.Brief = func(o kinds.Object) string { return strings.TrimSuffix(c.Value(o), "."+o.GetID()) }
@@ -62,7 +73,7 @@ func ViewOf(k *kinds.Kind) cli.View[kinds.Object] {
 			column.Value = func(o kinds.Object) string { return task.Problem(o.(*api.Task)) } //nolint:errcheck // it is a list of tasks
 		case c.Title == "ACTOR":
 			column.TerminalTitle = "WHO" // as in histories
-		case c.Title == "ID":
+		case c.Holds.Any(holds.ID):
 			column.Optional = k.UniqueNames || k.Number == holdfast.Kind_KIND_RESOURCE // commands take the name as well
 		}
 		v.Columns = append(v.Columns, column)

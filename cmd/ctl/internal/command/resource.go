@@ -17,6 +17,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/wire/jsonvalue"
 )
@@ -60,7 +61,7 @@ func resourceColumns() []cli.Column[kinds.Object] {
 	return []cli.Column[kinds.Object]{
 		{Title: "TTL", Value: Of(ttl), Fit: cli.Fit{Optional: true}},
 		{Title: "VALUE", Value: Of(func(r *api.Resource) string { return ValueText(r.Payload) })},
-		{Title: "STATUS", Value: Of(func(r *api.Resource) string { return ValueText(r.Status) })},
+		{Title: "STATUS", Holds: holds.Essential, Value: Of(func(r *api.Resource) string { return ValueText(r.Status) })},
 	}
 }
 

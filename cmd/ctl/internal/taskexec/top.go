@@ -16,6 +16,7 @@ import (
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 )
 
 // maxAnswer bounds the JSON that an engine sends about one container.
@@ -63,7 +64,8 @@ func ask[T any](ctx context.Context, n noun, c *client.Client, arg string, begin
 func viewOf[T any](columns ...cli.Column[*answer[T]]) cli.View[*answer[T]] {
 	name := func(a *answer[T]) string { return a.Task }
 	return cli.View[*answer[T]]{ID: func(a *answer[T]) string { return a.TaskID }, Name: name, Columns: append([]cli.Column[*answer[T]]{
-		{Title: "TASK", Value: name}, {Title: "NODE", Value: func(a *answer[T]) string { return a.Node }},
+		{Title: "TASK", Holds: holds.Name, Value: name},
+		{Title: "NODE", Holds: holds.Name, Value: func(a *answer[T]) string { return a.Node }},
 	}, columns...)}
 }
 
@@ -90,14 +92,17 @@ func (n noun) runTop(ctx context.Context, c *client.Client, args []string) error
 	if !n.env.HumanOutput() {
 		return cmp.Or(cli.PrintList(p, viewOf[container.TopResponse](), answers), err)
 	}
-	titles := append([]string{"TASK", "NODE"}, answers[0].Result.Titles...)
+	headings := []cli.Heading{{Title: "TASK", Holds: holds.Name}, {Title: "NODE", Holds: holds.Name}}
+	for _, title := range answers[0].Result.Titles {
+		headings = append(headings, cli.Heading{Title: title})
+	}
 	var rows [][]string
 	for _, a := range answers {
 		for _, process := range a.Result.Processes {
-			row := make([]string, len(titles)) // the nodes may have different versions of ps
+			row := make([]string, len(headings)) // the nodes may have different versions of ps
 			copy(row, append([]string{a.Task, a.Node}, process...))
 			rows = append(rows, row)
 		}
 	}
-	return cmp.Or(p.Table(titles, rows...), err)
+	return cmp.Or(p.Table(headings, rows...), err)
 }

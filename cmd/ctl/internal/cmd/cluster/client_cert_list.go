@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 func newClientCertLs(env *command.Env) *cobra.Command {
@@ -110,12 +111,12 @@ func printCertificates(env *command.Env, records []*api.ClientCertificate) error
 		Name:  func(c certificateJSON) string { return c.Name },
 		Order: func(a, b certificateJSON) int { return display.CompareNames(a.Name, b.Name) },
 		Columns: []cli.Column[certificateJSON]{
-			{Title: "SERIAL", Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all unlisted)") }},
-			{Title: "NAME", Value: func(c certificateJSON) string { return c.Name }},
+			{Title: "SERIAL", Holds: holds.Name, Value: func(c certificateJSON) string { return cmp.Or(c.Serial, "(all unlisted)") }},
+			{Title: "NAME", Holds: holds.Name | holds.Essential, Value: func(c certificateJSON) string { return c.Name }},
 			{Title: "ROLE", Value: func(c certificateJSON) string { return c.Role }},
-			{Title: "EXPIRES", Value: func(c certificateJSON) string { return c.Expires.Format(time.RFC3339) }},
-			{Title: "ISSUED BY", Value: func(c certificateJSON) string { return c.IssuedBy }},
-			{Title: "STATUS", Value: func(c certificateJSON) string { return c.Status }},
+			{Title: "EXPIRES", Holds: holds.Time, Value: func(c certificateJSON) string { return c.Expires.Format(time.RFC3339) }},
+			{Title: "ISSUED BY", Fit: cli.Fit{WholeTitle: true}, Value: func(c certificateJSON) string { return c.IssuedBy }},
+			{Title: "STATUS", Holds: holds.Essential, Value: func(c certificateJSON) string { return c.Status }},
 		},
 	}
 	if slices.ContainsFunc(all, func(c certificateJSON) bool { return c.Scope != nil }) {

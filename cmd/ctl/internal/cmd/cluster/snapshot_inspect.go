@@ -17,6 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/backupfile"
 	"holdfast/internal/model/kinds"
 )
@@ -94,7 +95,15 @@ func printSnapshot(env *command.Env, file string, size int64, h holdfast.BackupH
 	case cli.ID, cli.Name:
 		return env.Printf("%s", file)
 	}
-	err = p.Table([]string{"CLUSTER ID", "REVISION", "TIME", "VERSION", "SIZE", "FOLLOWS"}, []string{
+	headings := []cli.Heading{
+		{Title: "CLUSTER ID", Holds: holds.ID},
+		{Title: "REVISION"},
+		{Title: "TIME", Holds: holds.Time},
+		{Title: "VERSION", Holds: holds.Essential},
+		{Title: "SIZE"},
+		{Title: "FOLLOWS"},
+	}
+	err = p.Table(headings, []string{
 		s.ClusterID, strconv.FormatUint(s.Revision, 10), at.Format(time.RFC3339), s.Version, bytesText(p, size), s.Follows,
 	})
 	if err != nil {

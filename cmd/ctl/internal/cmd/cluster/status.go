@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/clusterstate"
 )
 
@@ -119,7 +120,15 @@ func runStatus(ctx context.Context, env *command.Env, c *client.Client) error {
 func printTables(env *command.Env, r *holdfast.StatusResponse, warnings []string) error {
 	p := env.Printer()
 	number := func(n uint64) string { return strconv.FormatUint(n, 10) }
-	err := p.Table([]string{"CLUSTER ID", "LEADER", "TERM", "REVISION", "FLOOR", "FORMAT"},
+	headings := []cli.Heading{
+		{Title: "CLUSTER ID", Holds: holds.ID},
+		{Title: "LEADER"},
+		{Title: "TERM"},
+		{Title: "REVISION"},
+		{Title: "FLOOR"},
+		{Title: "FORMAT"},
+	}
+	err := p.Table(headings,
 		[]string{r.ClusterID, leaderOf(r, p), number(r.Term), number(r.Revision), number(r.Floor), number(uint64(r.Format))})
 	if err != nil {
 		return err
@@ -136,7 +145,7 @@ func printTables(env *command.Env, r *holdfast.StatusResponse, warnings []string
 	type column = cli.Column[*holdfast.Member]
 	view.Columns = append(view.Columns,
 		column{Title: "MATCH", Value: func(m *holdfast.Member) string { return number(m.MatchIndex) }},
-		column{Title: "STATE", Value: (*holdfast.Member).GetState},
+		column{Title: "STATE", Holds: holds.Essential, Value: (*holdfast.Member).GetState},
 		column{Title: "HASH", Value: (*holdfast.Member).GetStateHash},
 		column{Title: "FORMAT", Value: func(m *holdfast.Member) string { return number(uint64(m.Format)) }})
 	return cli.PrintList(p, view, r.Members)

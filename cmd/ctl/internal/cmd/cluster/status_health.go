@@ -19,6 +19,7 @@ import (
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/servicestate"
@@ -79,7 +80,14 @@ func printVerdict(
 		}
 		rows = append(rows, []string{m.Hostname, m.Addr, state, behind, cmp.Or(m.Version, "-")})
 	}
-	if err := p.Table([]string{"MANAGER", "ADDRESS", "STATE", "BEHIND", "VERSION"}, rows...); err != nil {
+	headings := []cli.Heading{
+		{Title: "MANAGER", Holds: holds.Name},
+		{Title: "ADDRESS"},
+		{Title: "STATE", Holds: holds.Essential},
+		{Title: "BEHIND"},
+		{Title: "VERSION", Holds: holds.Essential},
+	}
+	if err := p.Table(headings, rows...); err != nil {
 		return err
 	}
 

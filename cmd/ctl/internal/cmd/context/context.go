@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/ca"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 )
 
 // New returns the command "context" with its subcommands.
@@ -132,11 +133,11 @@ func newLs(env *command.Env) *cobra.Command {
 				ID:   func(e entry) string { return e.Name },
 				Name: func(e entry) string { return e.Name },
 				Columns: []cli.Column[entry]{
-					{Title: "NAME", Value: func(e entry) string { return e.Name }},
-					{Title: "CURRENT", Value: func(e entry) string { return map[bool]string{true: "*"}[e.Current] }},
+					{Title: "NAME", Holds: holds.Name | holds.Essential, Value: func(e entry) string { return e.Name }},
+					{Title: "CURRENT", Holds: holds.Essential, Value: func(e entry) string { return map[bool]string{true: "*"}[e.Current] }},
 					{Title: "ADDRESSES", Value: func(e entry) string { return strings.Join(e.Addrs, ",") }},
 					{Title: "USER", Value: func(e entry) string { return e.User }},
-					{Title: "EXPIRES", Value: func(e entry) string { return expires(e, env.Printer()) }},
+					{Title: "EXPIRES", Holds: holds.Time, Value: func(e entry) string { return expires(e, env.Printer()) }},
 				},
 			}, all)
 		}),

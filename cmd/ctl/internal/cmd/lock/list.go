@@ -17,6 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -106,9 +107,9 @@ func placesView(now time.Time) cli.View[place] {
 		ID: func(p place) string { return p.ID }, Name: name,
 		Columns: []cli.Column[place]{
 			{Title: "LOCK", Value: name, Fit: cli.Fit{Whole: true}},
-			{Title: "STATE", Value: func(p place) string { return p.State }},
+			{Title: "STATE", Holds: holds.Essential, Value: func(p place) string { return p.State }},
 			{
-				Title: "ASKED", Value: func(p place) string { return p.AskedAt },
+				Title: "ASKED", Holds: holds.Time, Value: func(p place) string { return p.AskedAt },
 				Brief: func(p place) string { return display.Age(p.askedAt, now) + " ago" },
 			},
 			{Title: "PID", Value: pid},

@@ -15,6 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/wire/diagnosis"
 )
 
@@ -96,8 +97,8 @@ func levelView() cli.View[logLevel] {
 	name := func(l logLevel) string { return l.Hostname }
 	order := func(a, b logLevel) int { return display.CompareNames(a.Hostname, b.Hostname) }
 	return cli.View[logLevel]{ID: id, Name: name, Order: order, Columns: []cli.Column[logLevel]{
-		{Title: "RAFT ID", Value: id, Fit: cli.Fit{Where: cli.InFull}},
-		{Title: "HOSTNAME", Value: name},
+		{Title: "RAFT ID", Holds: holds.ID, Value: id, Fit: cli.Fit{Where: cli.InFull}},
+		{Title: "HOSTNAME", Holds: holds.Name | holds.Essential, Value: name},
 		{Title: "LEVEL", Value: func(l logLevel) string { return cmp.Or(l.Level, "unknown") }},
 	}}
 }

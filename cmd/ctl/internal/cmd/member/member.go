@@ -15,6 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 // New returns the command "member" with its subcommands.
@@ -26,27 +27,21 @@ func New(env *command.Env) *cobra.Command {
 
 // View returns the columns of a list of members. -q prints raft IDs, and -o name prints hostnames.
 func View() cli.View[*holdfast.Member] {
-	column := func(title string, value func(*holdfast.Member) string) cli.Column[*holdfast.Member] {
-		return cli.Column[*holdfast.Member]{Title: title, Value: value}
-	}
-	with := func(fit cli.Fit, c cli.Column[*holdfast.Member]) cli.Column[*holdfast.Member] {
-		c.Fit = fit
-		return c
-	}
+	applied := func(m *holdfast.Member) string { return strconv.FormatUint(m.AppliedRevision, 10) }
 	return cli.View[*holdfast.Member]{
 		ID:    raftID,
 		Name:  (*holdfast.Member).GetHostname,
 		Order: func(a, b *holdfast.Member) int { return display.CompareNames(a.Hostname, b.Hostname) },
 		Columns: []cli.Column[*holdfast.Member]{
-			with(cli.Fit{Where: cli.InFull}, column("RAFT ID", raftID)),
-			with(cli.Fit{Where: cli.InFull}, column("NODE ID", (*holdfast.Member).GetNodeID)),
-			column("HOSTNAME", (*holdfast.Member).GetHostname),
-			column("ADDRESS", (*holdfast.Member).GetAddr),
-			column("ROLE", (*holdfast.Member).GetRole),
-			column("LEADER", func(m *holdfast.Member) string { return yes(m.Leader) }),
-			column("REACHABLE", func(m *holdfast.Member) string { return yes(m.Reachable) }),
-			with(cli.Fit{Optional: true}, column("APPLIED", func(m *holdfast.Member) string { return strconv.FormatUint(m.AppliedRevision, 10) })),
-			column("VERSION", (*holdfast.Member).GetVersion),
+			{Title: "RAFT ID", Holds: holds.ID, Value: raftID, Fit: cli.Fit{Where: cli.InFull}},
+			{Title: "NODE ID", Holds: holds.ID, Value: (*holdfast.Member).GetNodeID, Fit: cli.Fit{Where: cli.InFull}},
+			{Title: "HOSTNAME", Holds: holds.Name | holds.Essential, Value: (*holdfast.Member).GetHostname},
+			{Title: "ADDRESS", Value: (*holdfast.Member).GetAddr},
+			{Title: "ROLE", Value: (*holdfast.Member).GetRole},
+			{Title: "LEADER", Value: func(m *holdfast.Member) string { return yes(m.Leader) }},
+			{Title: "REACHABLE", Value: func(m *holdfast.Member) string { return yes(m.Reachable) }},
+			{Title: "APPLIED", Value: applied, Fit: cli.Fit{Optional: true}},
+			{Title: "VERSION", Holds: holds.Essential, Value: (*holdfast.Member).GetVersion},
 		},
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 // nodeUsage is a row of "ctl node df".
@@ -84,7 +85,7 @@ func usageView() cli.View[*nodeUsage] {
 	name := func(u *nodeUsage) string { return u.Node }
 	whole := cli.Fit{Whole: true}
 	return cli.View[*nodeUsage]{ID: func(u *nodeUsage) string { return u.NodeID }, Name: name, Columns: []cli.Column[*nodeUsage]{
-		{Title: "NODE", Value: name, Fit: whole},
+		{Title: "NODE", Holds: holds.Name, Value: name},
 		{Title: "IMAGES", Value: func(u *nodeUsage) string { return u.Images.cell() }, Fit: whole},
 		{Title: "CONTAINERS", Value: func(u *nodeUsage) string { return u.Containers.cell() }, Fit: whole},
 		{Title: "VOLUMES", Value: func(u *nodeUsage) string { return u.Volumes.cell() }, Fit: whole},

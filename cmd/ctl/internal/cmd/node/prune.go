@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 const askPrune = "remove-images"
@@ -163,9 +164,9 @@ func imageView() cli.View[*prunedImage] {
 		ID:   func(i *prunedImage) string { return i.ID },
 		Name: func(i *prunedImage) string { return cmp.Or(i.Names...) },
 		Columns: []cli.Column[*prunedImage]{
-			{Title: "NODE", Value: func(i *prunedImage) string { return i.Node }},
+			{Title: "NODE", Holds: holds.Name, Value: func(i *prunedImage) string { return i.Node }},
 			{
-				Title: "IMAGE", Fit: cli.Fit{Whole: true},
+				Title: "IMAGE", Holds: holds.Image, Fit: cli.Fit{Whole: true},
 				Value: func(i *prunedImage) string { return cmp.Or(strings.Join(i.Names, ","), i.ID) },
 				Brief: func(i *prunedImage) string { return cmp.Or(briefNames(i.Names), shortImageID(i.ID)) },
 			},

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -77,7 +78,7 @@ func kindsView() cli.View[kindSummary] {
 	return cli.View[kindSummary]{
 		ID: func(k kindSummary) string { return k.ID }, Name: name,
 		Columns: []cli.Column[kindSummary]{
-			{Title: "KIND", Value: name, Fit: cli.Fit{Whole: true}},
+			{Title: "KIND", Holds: holds.Name, Value: name},
 			{Title: "RESOURCES", Value: func(k kindSummary) string { return strconv.FormatUint(k.Resources, 10) }},
 			{Title: "SCHEMA", Value: func(k kindSummary) string { return yesOrNo(k.HasSchema) }},
 			{Title: "MAX VERSIONS", Value: maxVersions},

@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/wire/jsonvalue"
 )
@@ -69,7 +70,7 @@ func printTable(p cli.Printer, rows []row) error {
 	columns = append(columns,
 		cli.Column[row]{Title: "AGE", Value: func(r row) string { return display.Age(r.Meta.CreatedAt, p.Now) }},
 		cli.Column[row]{Title: "EXPIRES", Value: func(r row) string { return expiry(r.Resource, p.Now) }, Fit: cli.Fit{Optional: !expires}},
-		cli.Column[row]{Title: "STATUS", Value: func(r row) string { return cell(r.Status, statusWidth) }},
+		cli.Column[row]{Title: "STATUS", Holds: holds.Essential, Value: func(r row) string { return cell(r.Status, statusWidth) }},
 		cli.Column[row]{Title: "VALUE", Value: func(r row) string { return cell(r.Payload, valueWidth) }},
 	)
 	if slices.ContainsFunc(rows, func(r row) bool { return kinds.IsDeleting(r.Resource) }) {

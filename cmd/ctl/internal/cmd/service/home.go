@@ -20,6 +20,7 @@ import (
 	"holdfast/cmd/ctl/internal/volumecheck"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/model/servicespec"
@@ -201,7 +202,7 @@ func printHomes(env *command.Env, rows []*slotHome) error {
 		ID: slot, Name: slot,
 		Columns: []cli.Column[*slotHome]{
 			{Title: "SLOT", Value: slot},
-			{Title: "NODE", Value: func(row *slotHome) string { return row.Node }},
+			{Title: "NODE", Holds: holds.Name, Value: func(row *slotHome) string { return row.Node }},
 			{Title: "HOME", Value: func(row *slotHome) string { return row.Home }},
 			{Title: "EARLIER COPIES", Value: func(row *slotHome) string { return strings.Join(row.LeftDataOn, ", ") }},
 		},

@@ -2,9 +2,7 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,15 +10,12 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
-	"holdfast/cmd/ctl/internal/command/docker"
+	"holdfast/cmd/ctl/internal/command/servicelist"
 	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/cli"
 	"holdfast/internal/model/kinds"
-	"holdfast/internal/model/orchestration/progress"
-	"holdfast/internal/model/orchestration/servicestate"
-	"holdfast/internal/model/servicespec"
 )
 
 func newLs(env *command.Env) *cobra.Command {
@@ -29,9 +24,9 @@ func newLs(env *command.Env) *cobra.Command {
 
 // Print prints a list of services. A table also shows the number of running tasks and, if some are missing, why.
 func Print(ctx context.Context, env *command.Env, c *client.Client, services []kinds.Object) error {
-	p, view := env.Printer(), command.ViewOf(kinds.Service())
+	p := env.Printer()
 	if !env.HumanOutput() && env.Template() == "" {
-		return cli.PrintList(p, view, services)
+		return cli.PrintList(p, command.ViewOf(kinds.Service()), services)
 	}
 
 	confirmed, err := countsAreConfirmed(ctx, c)
@@ -49,17 +44,11 @@ func Print(ctx context.Context, env *command.Env, c *client.Client, services []k
 	if err != nil {
 		return err
 	}
+	facts := servicelist.Facts{Statuses: statuses, Confirmed: confirmed}
 	if env.Template() != "" {
-		return docker.Services(statuses).PrintObjects(p, env.Template(), services)
+		return facts.Placeholders().PrintObjects(p, env.Template(), services)
 	}
-
-	const place = 3 // after ID, NAME and MODE
-	counts, note := statusColumns(services, statuses, confirmed)
-	view.Columns = slices.Insert(view.Columns, place, counts)
-	if slices.ContainsFunc(services, func(o kinds.Object) bool { return note.Value(o) != "" }) {
-		view.Columns = append(view.Columns, note)
-	}
-	return cli.PrintList(p, view, services)
+	return cli.PrintList(p, command.ViewWith(kinds.Service(), facts.Full(services)), services)
 }
 
 func printForPeople(ctx context.Context, p cli.Printer, c *client.Client, objects []kinds.Object) error {
@@ -76,7 +65,15 @@ func printForPeople(ctx context.Context, p cli.Printer, c *client.Client, object
 	if err != nil {
 		return err
 	}
-	return glance.PrintServices(p, all)
+
+	facts := servicelist.Facts{Glances: map[string]servicelist.Glance{}, Now: p.Now}
+	var shown []kinds.Object
+	for _, g := range all {
+		facts.Glances[g.Service.ID], shown = g, append(shown, g.Service)
+	}
+	view := command.ViewOf(kinds.Service())
+	view.Columns = facts.AtAGlance()
+	return cli.PrintList(p, view, shown)
 }
 
 // computeColumns implements listing.Ls.Computed.
@@ -95,75 +92,12 @@ func computeColumns(ctx context.Context, c *client.Client, services []kinds.Obje
 		}
 	}
 
-	counts, note := statusColumns(services, statuses, confirmed)
-	return []cli.Column[kinds.Object]{counts, note}, err
-}
-
-// statusColumns returns the columns REPLICAS and NOTE.
-func statusColumns(services []kinds.Object, statuses map[string]*rollout.Status, confirmed bool) (counts, note cli.Column[kinds.Object]) {
-	notes := map[string]string{}
-	for id, status := range statuses {
-		if confirmed {
-			notes[id] = status.Note
-		}
-	}
-	addUpdates(notes, services)
-	addRuns(notes, services)
-
-	counts.Title, counts.Value = "REPLICAS", func(o kinds.Object) string { return replicas(o, statuses[o.GetID()], confirmed) }
-	note.Title, note.Value = "NOTE", func(o kinds.Object) string { return notes[o.GetID()] }
-	return counts, note
+	facts := servicelist.Facts{Statuses: statuses, Confirmed: confirmed}
+	return command.ViewWith(kinds.Service(), facts.Computed()).Columns, err
 }
 
 // countsAreConfirmed reports whether the engines still report to this cluster. They stop when a hand-back is committed.
 func countsAreConfirmed(ctx context.Context, c *client.Client) (bool, error) {
 	clusters, err := command.FindAs[*api.Cluster](ctx, c, kinds.Cluster(), holdfast.Selector{})
 	return !slices.ContainsFunc(clusters, func(c *api.Cluster) bool { return c.GetHandBack().GetIndex() != 0 }), err
-}
-
-// replicas returns the running and desired tasks of a service, such as "2/3".
-func replicas(o kinds.Object, status *docker.Status, confirmed bool) string {
-	if !confirmed {
-		return fmt.Sprintf("?/%d", status.GetDesiredTasks())
-	}
-	text := fmt.Sprintf("%d/%d", status.GetRunningTasks(), status.GetDesiredTasks())
-	if job := o.(*api.Service).Spec.GetReplicatedJob(); job != nil { //nolint:errcheck // it is a list of services
-		text += fmt.Sprintf(" (%d/%d completed)", status.GetCompletedTasks(), job.TotalCompletions)
-	}
-	return text
-}
-
-// addRuns adds a note to jobs that have a schedule, or have failed: how the last run has ended, and when the next one is due.
-func addRuns(notes map[string]string, services []kinds.Object) {
-	for _, o := range services {
-		s := o.(*api.Service) //nolint:errcheck // it is a list of services
-		if notes[s.ID] != "" || s.Spec.Schedule == nil && servicespec.LastJobRun(s).GetOutcome() != api.JobRun_FAILED {
-			continue
-		}
-		if lines := progress.Runs(s); len(lines) > 0 {
-			notes[s.ID] = strings.Join(lines, "; ")
-		}
-	}
-}
-
-// addUpdates adds a note to services whose update has stopped. Their old tasks may all be running, so nothing else in the row shows it.
-func addUpdates(notes map[string]string, services []kinds.Object) {
-	texts := map[servicestate.State]string{
-		servicestate.Canary: "canary: waiting for ctl service promote", servicestate.Paused: "update paused: waiting for ctl service resume",
-		servicestate.UpdateFailed: "update failed", servicestate.RollbackFailed: "rollback failed", servicestate.Stopped: "stopped",
-	}
-	for _, o := range services {
-		s, _ := o.(*api.Service)
-		prependNote(notes, s.ID, texts[servicestate.OfRollout(s)])
-	}
-}
-
-func prependNote(notes map[string]string, id, text string) {
-	switch {
-	case text == "":
-	case notes[id] == "":
-		notes[id] = text
-	default:
-		notes[id] = text + "; " + notes[id]
-	}
 }

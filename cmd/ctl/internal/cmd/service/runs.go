@@ -15,6 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/servicespec"
 )
@@ -62,11 +63,11 @@ func runsView() cli.View[*api.JobRun] {
 		ID: number, Name: number,
 		Columns: []cli.Column[*api.JobRun]{
 			{Title: "RUN", Value: number},
-			{Title: "DUE", Value: at((*api.JobRun).GetDueAt)},
-			{Title: "STARTED", Value: at((*api.JobRun).GetStartedAt)},
-			{Title: "ENDED", Value: at((*api.JobRun).GetEndedAt)},
-			{Title: "OUTCOME", Value: func(r *api.JobRun) string { return display.Word(r.Outcome) }},
-			{Title: "MESSAGE", Value: (*api.JobRun).GetMessage},
+			{Title: "DUE", Holds: holds.Time, Value: at((*api.JobRun).GetDueAt)},
+			{Title: "STARTED", Holds: holds.Time, Value: at((*api.JobRun).GetStartedAt)},
+			{Title: "ENDED", Holds: holds.Time, Value: at((*api.JobRun).GetEndedAt)},
+			{Title: "OUTCOME", Holds: holds.Essential, Value: func(r *api.JobRun) string { return display.Word(r.Outcome) }},
+			{Title: "MESSAGE", Holds: holds.Message, Value: (*api.JobRun).GetMessage},
 		},
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command/usage"
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/orchestration/verdict"
 )
 
@@ -62,15 +63,17 @@ func historyView(shown []*holdfast.Release) cli.View[*holdfast.Release] {
 		ID: releaseNumber, Name: releaseNumber,
 		Columns: []cli.Column[*holdfast.Release]{
 			{Title: "RELEASE", Value: releaseNumber},
-			{Title: "WHEN", Value: releaseTime},
+			{Title: "WHEN", Holds: holds.Time, Value: releaseTime},
 			{Title: "WHO", Value: (*holdfast.Release).GetActor},
-			{Title: "STATUS", Value: releaseStatus},
-			{Title: "CHANGED", Value: past.ReleaseChanges},
-			{Title: "MESSAGE", Value: (*holdfast.Release).GetMessage},
+			{Title: "STATUS", Holds: holds.Essential, Value: releaseStatus},
+			{Title: "CHANGED", Holds: holds.Essential, Value: past.ReleaseChanges},
+			{Title: "MESSAGE", Holds: holds.Message, Value: (*holdfast.Release).GetMessage},
 		},
 	}
 	if slices.ContainsFunc(shown, hasFailed) {
-		view.Columns = append(view.Columns, cli.Column[*holdfast.Release]{Title: "FAILURE", Value: (*holdfast.Release).GetFailure})
+		view.Columns = append(view.Columns, cli.Column[*holdfast.Release]{
+			Title: "FAILURE", Holds: holds.Sentence, Value: (*holdfast.Release).GetFailure,
+		})
 	}
 	return view
 }

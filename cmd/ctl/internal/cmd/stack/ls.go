@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 )
 
 func newLs(env *command.Env) *cobra.Command {
@@ -66,8 +67,8 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 		return c
 	}
 	// Stacks that were deployed with other tools have no release.
-	release := func(title string, of func(*holdfast.Release) string) cli.Column[*holdfast.Stack] {
-		return cli.Column[*holdfast.Stack]{Title: title, Value: func(s *holdfast.Stack) string {
+	release := func(title string, content holds.Content, of func(*holdfast.Release) string) cli.Column[*holdfast.Stack] {
+		return cli.Column[*holdfast.Stack]{Title: title, Holds: content, Value: func(s *holdfast.Stack) string {
 			if s.Release == nil {
 				return ""
 			}
@@ -78,21 +79,21 @@ func view(now time.Time, shown []*holdfast.Stack) cli.View[*holdfast.Stack] {
 		ID:   (*holdfast.Stack).GetName,
 		Name: (*holdfast.Stack).GetName,
 		Columns: []cli.Column[*holdfast.Stack]{
-			{Title: "NAME", Value: (*holdfast.Stack).GetName},
-			release("RELEASE", releaseNumber),
-			release("STATUS", (*holdfast.Release).GetStatus),
+			{Title: "NAME", Holds: holds.Name | holds.Essential, Value: (*holdfast.Stack).GetName},
+			release("RELEASE", holds.Text, releaseNumber),
+			release("STATUS", holds.Essential, (*holdfast.Release).GetStatus),
 			number("SERVICES", (*holdfast.Stack).GetServices),
 			optional(number("NETWORKS", (*holdfast.Stack).GetNetworks)),
 			optional(number("SECRETS", (*holdfast.Stack).GetSecrets)),
 			optional(number("CONFIGS", (*holdfast.Stack).GetConfigs)),
-			release("AGE", func(r *holdfast.Release) string { return display.Age(r.GetAt(), now) }),
+			release("AGE", holds.Text, func(r *holdfast.Release) string { return display.Age(r.GetAt(), now) }),
 		},
 	}
 	view.Columns[len(view.Columns)-1].TerminalTitle = "DEPLOYED" // it is the age of the release, and not of the stack
 	view.Order = func(a, b *holdfast.Stack) int { return display.CompareNames(a.Name, b.Name) }
 
 	if slices.ContainsFunc(shown, func(s *holdfast.Stack) bool { return hasFailed(s.Release) }) {
-		view.Columns = append(view.Columns, release("FAILURE", (*holdfast.Release).GetFailure))
+		view.Columns = append(view.Columns, release("FAILURE", holds.Sentence, (*holdfast.Release).GetFailure))
 	}
 	return view
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/servicestate"
 )
@@ -34,7 +35,7 @@ func withStates(ctx context.Context, env *command.Env, c *client.Client, columns
 		return columns
 	}
 
-	state := stackColumn{Title: "STATE", Fit: cli.Fit{Whole: true}, Value: func(s *holdfast.Stack) string {
+	state := stackColumn{Title: "STATE", Holds: holds.Essential, Fit: cli.Fit{Whole: true}, Value: func(s *holdfast.Stack) string {
 		return string(glance.StackState(services[s.Name]))
 	}}
 	after := func(title string) int {
@@ -44,7 +45,8 @@ func withStates(ctx context.Context, env *command.Env, c *client.Client, columns
 		return slices.Insert(columns, after("AGE"), state)
 	}
 
-	note := stackColumn{Title: "NOTE", Fit: cli.Fit{Where: cli.OnlyFitted, Below: true}, Value: func(s *holdfast.Stack) string {
+	below := cli.Fit{Where: cli.OnlyFitted, Below: true}
+	note := stackColumn{Title: "NOTE", Holds: holds.Sentence, Fit: below, Value: func(s *holdfast.Stack) string {
 		return noteOn(s.Name, services[s.Name])
 	}}
 	return append(slices.Insert(columns, after("STATUS"), state), note)

@@ -17,6 +17,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -79,7 +80,7 @@ func (p *printer) print(ctx context.Context, env *command.Env, c *client.Client,
 		}
 	}
 	since := cli.Column[kinds.Object]{
-		Title: "SINCE", Fit: cli.Fit{Where: cli.OnTerminal},
+		Title: "SINCE", Holds: holds.Essential, Fit: cli.Fit{Where: cli.OnTerminal},
 		Value: func(o kinds.Object) string { return display.Age(kinds.InStateSince(asTask(o)), env.Clock()) },
 	}
 	if env.Printer().Wide {

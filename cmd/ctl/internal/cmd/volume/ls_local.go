@@ -16,6 +16,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/listing"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -152,15 +153,15 @@ func rowsOf(nodes []*holdfast.NodeVolumes) (rows []*listedVolume) {
 func (o *lsOptions) view() cli.View[*listedVolume] {
 	name := func(v *listedVolume) string { return v.Name }
 	view := cli.View[*listedVolume]{ID: name, Name: name, Columns: []cli.Column[*listedVolume]{
-		{Title: "NAME", Value: name, Fit: cli.Fit{Whole: true}},
-		{Title: "NODE", Value: func(v *listedVolume) string { return v.Node }},
+		{Title: "NAME", Holds: holds.Name | holds.Essential, Value: name},
+		{Title: "NODE", Holds: holds.Name, Value: func(v *listedVolume) string { return v.Node }},
 		{Title: "COPY", Value: func(v *listedVolume) string {
 			if !v.Confirmed {
 				return v.State + " (unconfirmed)"
 			}
 			return v.State
 		}},
-		{Title: "USED BY", Value: func(v *listedVolume) string { return strings.Join(v.Users, ", ") }},
+		{Title: "USED BY", Fit: cli.Fit{WholeTitle: true}, Value: func(v *listedVolume) string { return strings.Join(v.Users, ", ") }},
 	}}
 
 	if o.sizes {

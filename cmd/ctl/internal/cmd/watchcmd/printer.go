@@ -14,6 +14,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/past"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/wire/jsonvalue"
@@ -66,15 +67,25 @@ func (p *printer) print(ctx context.Context, events ...client.Event) error {
 
 	out := p.env.Printer()
 	if p.rows == nil && (out.Format == "" || out.Format == cli.Table) {
-		titles := []string{"REVISION", "WHO", "ACTION", "KIND", "ID", "NAME", "CHANGED", "MESSAGE"}
+		headings := []cli.Heading{
+			{Title: "REVISION", Fit: cli.Fit{Whole: true}},
+			{Title: "WHO"},
+			{Title: "ACTION"},
+			{Title: "KIND", Holds: holds.Name},
+			{Title: "ID", Holds: holds.ID, Fit: cli.Fit{Optional: true}},
+			{Title: "NAME", Holds: holds.Name | holds.Essential},
+			{Title: "CHANGED", Holds: holds.Essential},
+			{Title: "MESSAGE", Holds: holds.Message},
+		}
 		typical := []string{
 			"", "127.0.0.1", "created", "service", strings.Repeat("x", id.Length), strings.Repeat("x", nameWidth), "state, now running",
 		}
 		if out.Wide {
-			titles, typical = append(titles, "TIME", "REASON"), append(typical, "", "2006-01-02T15:04:05Z")
+			headings = append(headings, cli.Heading{Title: "TIME", Holds: holds.Time}, cli.Heading{Title: "REASON"})
+			typical = append(typical, "", "2006-01-02T15:04:05Z")
 		}
 		var err error
-		if p.rows, err = cli.NewStream(out, titles, typical); err != nil {
+		if p.rows, err = cli.NewStream(out, headings, typical); err != nil {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -25,6 +26,13 @@ type List[T any] struct {
 type field[T any] struct {
 	name, title string
 	value       func(T) any
+}
+
+// With returns the list with a further placeholder, which is also a column of "table".
+func (l List[T]) With(name, title string, value func(T) string) List[T] {
+	l.table = strings.TrimPrefix(l.table+"\t{{."+name+"}}", "\t")
+	l.fields = append(slices.Clip(l.fields), field[T]{name, title, func(item T) any { return value(item) }})
+	return l
 }
 
 // row is what a template is given for one object.

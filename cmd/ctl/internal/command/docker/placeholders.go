@@ -16,29 +16,14 @@ import (
 // Status has the numbers of a service's tasks.
 type Status = api.ListServiceStatusesResponse_ServiceStatus
 
-// Services returns the placeholders for services, whose statuses are given by ID.
-func Services(statuses map[string]*Status) List[*api.Service] {
-	return List[*api.Service]{
-		table: "{{.ID}}\t{{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}",
-		fields: []field[*api.Service]{
-			{"ID", "ID", func(s *api.Service) any { return shortID(s.ID, false) }},
-			{"Name", "NAME", func(s *api.Service) any { return s.Spec.Annotations.Name }},
-			{"Mode", "MODE", func(s *api.Service) any { return strings.ReplaceAll(kinds.ServiceMode(&s.Spec), "-", " ") }},
-			{"Replicas", "REPLICAS", func(s *api.Service) any { return replicas(&s.Spec, statuses[s.ID]) }},
-			{"Image", "IMAGE", func(s *api.Service) any { return image(&s.Spec.Task, false) }},
-			{"Ports", "PORTS", func(s *api.Service) any { return ingressPorts(s.Endpoint.GetPorts()) }},
-		},
-	}
-}
-
 // Tasks returns the placeholders for tasks. name and node return the names of a task and of its node. Unless whole is set, long values are cut.
 func Tasks(now time.Time, whole bool, name, node func(*api.Task) string) List[*api.Task] {
 	return List[*api.Task]{
 		table: "{{.ID}}\t{{.Name}}\t{{.Image}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}\t{{.Error}}\t{{.Ports}}",
 		fields: []field[*api.Task]{
-			{"ID", "ID", func(t *api.Task) any { return shortID(t.ID, whole) }},
+			{"ID", "ID", func(t *api.Task) any { return ShortID(t.ID, whole) }},
 			{"Name", "NAME", func(t *api.Task) any { return name(t) }},
-			{"Image", "IMAGE", func(t *api.Task) any { return image(&t.Spec, whole) }},
+			{"Image", "IMAGE", func(t *api.Task) any { return Image(&t.Spec, whole) }},
 			{"Node", "NODE", func(t *api.Task) any { return node(t) }},
 			{"DesiredState", "DESIRED STATE", func(t *api.Task) any { return word(t.DesiredState) }},
 			{"CurrentState", "CURRENT STATE", func(t *api.Task) any {
@@ -75,7 +60,7 @@ func Networks(whole bool) List[*api.Network] {
 		table:  "{{.ID}}\t{{.Name}}\t{{.Driver}}\t{{.Scope}}",
 		labels: func(n *api.Network) map[string]string { return n.Spec.Annotations.Labels },
 		fields: []field[*api.Network]{
-			{"ID", "NETWORK ID", func(n *api.Network) any { return shortID(n.ID, whole) }},
+			{"ID", "NETWORK ID", func(n *api.Network) any { return ShortID(n.ID, whole) }},
 			{"Name", "NAME", func(n *api.Network) any { return n.Spec.Annotations.Name }},
 			{"Driver", "DRIVER", func(n *api.Network) any { return NetworkDriver(n) }},
 			{"Scope", "SCOPE", func(*api.Network) any { return "swarm" }},

@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/model/convert"
 )
 
-func shortID(id string, whole bool) string {
+// ShortID returns an ID as docker shortens it, unless whole is set.
+func ShortID(id string, whole bool) string {
 	if whole {
 		return id
 	}
@@ -43,8 +44,8 @@ func NetworkDriver(n *api.Network) string {
 	return cmp.Or(n.DriverState.GetName(), n.Spec.DriverConfig.GetName(), "overlay")
 }
 
-// image returns the image of a task. Unless whole is set, one with a tag loses its digest and the default registry.
-func image(s *api.TaskSpec, whole bool) string {
+// Image returns the image of a task. Unless whole is set, one with a tag loses its digest and the default registry.
+func Image(s *api.TaskSpec, whole bool) string {
 	full := s.GetContainer().GetImage()
 	name, _, _ := strings.Cut(full, "@")
 	ref, err := reference.ParseNormalizedNamed(name)
@@ -54,7 +55,8 @@ func image(s *api.TaskSpec, whole bool) string {
 	return reference.FamiliarString(ref)
 }
 
-func replicas(s *api.ServiceSpec, status *Status) string {
+// Replicas returns the running and desired tasks of a service, as docker counts them.
+func Replicas(s *api.ServiceSpec, status *Status) string {
 	text, done := fmt.Sprintf("%d/%d", status.GetRunningTasks(), status.GetDesiredTasks()), status.GetCompletedTasks()
 	switch most := s.Task.Placement.GetMaxReplicas(); {
 	case s.GetReplicatedJob() != nil:
@@ -68,8 +70,8 @@ func replicas(s *api.ServiceSpec, status *Status) string {
 	return text
 }
 
-// ingressPorts returns the ports that all nodes publish. Neighbours become a range if their targets are neighbours, too, or the same.
-func ingressPorts(all []*api.PortConfig) string {
+// IngressPorts returns the ports that all nodes publish. Neighbours become a range if their targets are neighbours, too, or the same.
+func IngressPorts(all []*api.PortConfig) string {
 	ports := slices.DeleteFunc(slices.Clone(all), func(p *api.PortConfig) bool { return p.PublishMode != api.PortConfig_INGRESS })
 	slices.SortFunc(ports, func(a, b *api.PortConfig) int {
 		return cmp.Or(cmp.Compare(a.Protocol.String(), b.Protocol.String()), cmp.Compare(a.PublishedPort, b.PublishedPort))

@@ -18,7 +18,7 @@ func TestValues(t *testing.T) {
 			}
 			all = append(all, some...)
 		}
-		return ingressPorts(all)
+		return IngressPorts(all)
 	}
 	task := func(name string) *api.TaskSpec {
 		return &api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: name}}}
@@ -30,13 +30,13 @@ func TestValues(t *testing.T) {
 	for _, c := range [][2]string{
 		{ports("83:93/udp", "80-82:90-92", "published=1,target=1,mode=host"), "*:80-82->90-92/tcp, *:83->93/udp"},
 		{ports("81:80", "80:80", "82:9"), "*:80-81->80/tcp, *:82->9/tcp"},
-		{image(task("library/a:1@sha256:0"), false), "a:1"},
-		{image(task("a:1@sha256:0"), true), "a:1@sha256:0"},
-		{image(task("a@sha256:0"), false), "a@sha256:0"},
+		{Image(task("library/a:1@sha256:0"), false), "a:1"},
+		{Image(task("a:1@sha256:0"), true), "a:1@sha256:0"},
+		{Image(task("a@sha256:0"), false), "a@sha256:0"},
 		{taskError(long, false), `"` + long[:29] + `…"`},
 		{taskError(long, true), `"` + long + `"`},
-		{replicas(job, &Status{RunningTasks: 1, DesiredTasks: 2, CompletedTasks: 3}), "1/2 (3/5 completed)"},
-		{replicas(idleJob, &Status{CompletedTasks: 1}), "0/1 (1/1 completed)"},
+		{Replicas(job, &Status{RunningTasks: 1, DesiredTasks: 2, CompletedTasks: 3}), "1/2 (3/5 completed)"},
+		{Replicas(idleJob, &Status{CompletedTasks: 1}), "0/1 (1/1 completed)"},
 		{tlsStatus("old", cluster), "Needs Rotation"},
 		{tlsStatus("new", cluster), "Ready"},
 	} {

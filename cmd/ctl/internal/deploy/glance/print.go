@@ -3,7 +3,6 @@ package glance
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/objects/verbs"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/task"
 )
@@ -26,67 +26,7 @@ const (
 	describedChanges = 5
 )
 
-// PrintServices prints a table of services for people. Below a service that needs attention, a line says why.
-func PrintServices(p cli.Printer, all []*Service) error {
-	type column = cli.Column[*Service]
-	whole := cli.Fit{Whole: true}
-	return cli.PrintList(p, cli.View[*Service]{
-		Order: func(a, b *Service) int { return display.CompareNames(a.Name(), b.Name()) },
-		Columns: []column{
-			{Title: "NAME", Value: (*Service).Name},
-			{Title: "READY", Value: (*Service).Ready, Fit: whole},
-			{Title: "STATE", Value: func(o *Service) string { return o.Stage(p.Now) }, Fit: whole},
-			{Title: "IMAGE", Value: func(o *Service) string { return imageOf(&o.Service.Spec.Task) }},
-			{Title: "PORTS", Value: func(o *Service) string { return publishedPorts(o.Service) }, Fit: whole},
-			{Title: "NOTE", Value: (*Service).Headline, Fit: cli.Fit{Below: true}},
-		},
-	}, all)
-}
-
 func imageOf(spec *api.TaskSpec) string { return display.ShortImage(spec.GetContainer().GetImage()) }
-
-// publishedPorts returns the first port or range of ports at which a service is reached, and the number of the others: "7000-7005 +2".
-func publishedPorts(s *api.Service) string {
-	type portRange struct {
-		first, last uint32
-		protocol    api.PortConfig_Protocol
-	}
-
-	var ranges []portRange
-	for _, p := range slices.SortedFunc(slices.Values(portsOf(s)), comparePorts) {
-		last := len(ranges) - 1
-		continues := last >= 0 && ranges[last].protocol == p.Protocol && ranges[last].last != 0 && ranges[last].last+1 == p.PublishedPort
-		if continues {
-			ranges[last].last++
-		} else {
-			ranges = append(ranges, portRange{p.PublishedPort, p.PublishedPort, p.Protocol})
-		}
-	}
-
-	if len(ranges) == 0 {
-		return ""
-	}
-
-	first := ranges[0]
-	text := fmt.Sprint(first.first)
-	if first.first == 0 {
-		text = "random"
-	} else if first.last > first.first {
-		text += fmt.Sprint("-", first.last)
-	}
-	if first.protocol != api.PortConfig_TCP {
-		text += "/" + display.Word(first.protocol)
-	}
-
-	if more := len(ranges) - 1; more > 0 {
-		text += fmt.Sprint(" +", more)
-	}
-	return text
-}
-
-func comparePorts(a, b *api.PortConfig) int {
-	return cmp.Or(cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.PublishedPort, b.PublishedPort))
-}
 
 // PrintTasks prints the section of a description with the tasks that stand for their slots, those that do not run first. listAll is the
 // command that lists all tasks.
@@ -119,7 +59,14 @@ func PrintTasks(env *command.Env, tasks []*api.Task, nodes map[string]*api.Node,
 	if err := env.Printf("\nTasks:"); err != nil {
 		return err
 	}
-	err := env.Printer().Table([]string{"NAME", "NODE", "STATE", "SINCE", "IMAGE"}, rows...)
+	headings := []cli.Heading{
+		{Title: "NAME", Holds: holds.Name | holds.Essential},
+		{Title: "NODE", Holds: holds.Name},
+		{Title: "STATE", Holds: holds.Essential},
+		{Title: "SINCE", Holds: holds.Essential},
+		{Title: "IMAGE", Holds: holds.Image},
+	}
+	err := env.Printer().Table(headings, rows...)
 	if more := len(tasks) - len(rows); err == nil && more > 0 {
 		return env.Printf("To see the other %d: %s", more, listAll)
 	}

@@ -183,16 +183,8 @@ func restartValues(s *api.Service) []Value {
 	return []Value{{Text: condition, Note: strings.Join(options, ", ")}}
 }
 
-// portsOf prefers the allocated ports, since a spec may leave the number to the managers.
-func portsOf(s *api.Service) []*api.PortConfig {
-	if ports := s.Endpoint.GetPorts(); len(ports) > 0 {
-		return ports
-	}
-	return s.Spec.Endpoint.GetPorts()
-}
-
 func portValues(s *api.Service) (values []Value) {
-	for _, p := range portsOf(s) {
+	for _, p := range kinds.ServicePorts(s) {
 		published := "any free port"
 		if p.PublishedPort != 0 {
 			published = fmt.Sprint(p.PublishedPort)

@@ -22,7 +22,7 @@ type computed struct {
 	client  *client.Client
 	compute computeFunc
 
-	names   []string // the titles
+	columns []cli.Column[kinds.Object] // of the last refresh
 	objects map[string]kinds.Object
 	cells   map[string][]string // as they were last printed, by the ID of the object
 }
@@ -41,11 +41,7 @@ func (c *computed) refresh(ctx context.Context, objects ...kinds.Object) (change
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
 	columns, err := c.compute(ctx, c.client, objects)
-
-	c.names = nil
-	for _, column := range columns {
-		c.names = append(c.names, column.Title)
-	}
+	c.columns = columns
 
 	for _, o := range objects {
 		c.objects[o.GetID()] = o
@@ -84,11 +80,11 @@ func (c *computed) forget(o kinds.Object) {
 	}
 }
 
-func (c *computed) titles() []string {
+func (c *computed) lastColumns() []cli.Column[kinds.Object] {
 	if c == nil {
 		return nil
 	}
-	return c.names
+	return c.columns
 }
 
 // cellsOf returns one cell for each title. They are empty if they could not be computed.
@@ -96,7 +92,7 @@ func (c *computed) cellsOf(o kinds.Object) []string {
 	if c == nil {
 		return nil
 	}
-	cells := make([]string, len(c.names))
+	cells := make([]string, len(c.columns))
 	copy(cells, c.cells[o.GetID()])
 	return cells
 }

@@ -2,6 +2,7 @@ package listing
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/errkind"
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/id"
 	"holdfast/internal/model/kinds"
 )
@@ -130,17 +132,16 @@ func (f *follower) list(ctx context.Context) error {
 		rows = append(rows, f.row(command.Present, o))
 	}
 
-	titles := []string{"ACTION"}
-	for _, c := range f.view.Columns {
-		titles = append(titles, c.Title)
+	headings := []cli.Heading{{Title: "ACTION"}}
+	for _, c := range slices.Concat(f.view.Columns, f.computed.lastColumns()) {
+		headings = append(headings, cli.Heading{Title: c.Title, Holds: c.Holds, Fit: cli.Fit{Optional: c.Holds.Any(holds.ID)}})
 	}
-	titles = append(titles, f.computed.titles()...)
 	widths := []string{"created", strings.Repeat("x", id.Length)}
-	if len(titles) > 2 && titles[2] == "NAME" {
+	if len(headings) > 2 && headings[2].Title == "NAME" {
 		widths = append(widths, strings.Repeat("x", nameWidth))
 	}
 	var err error
-	f.rows, err = cli.NewStream(f.env.Printer(), titles, widths, rows...)
+	f.rows, err = cli.NewStream(f.env.Printer(), headings, widths, rows...)
 	return err
 }
 

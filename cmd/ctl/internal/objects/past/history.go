@@ -18,6 +18,7 @@ import (
 	"holdfast/errkind"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -224,11 +225,11 @@ func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) er
 func outcomeColumns() []cli.Column[version] {
 	whole := func(v version) string { return v.Outcome.text() }
 	return []cli.Column[version]{
-		{Title: "OUTCOME", Value: whole, Fit: cli.Fit{Whole: true}, Brief: func(v version) string {
+		{Title: "OUTCOME", Holds: holds.Outcome | holds.Essential, Value: whole, Fit: cli.Fit{Whole: true}, Brief: func(v version) string {
 			words, _, _ := strings.Cut(whole(v), ": ")
 			return words
 		}},
-		{Title: "FAILURE", Fit: cli.Fit{Where: cli.OnlyFitted, Below: true}, Value: func(v version) string {
+		{Title: "FAILURE", Holds: holds.Sentence, Fit: cli.Fit{Where: cli.OnlyFitted, Below: true}, Value: func(v version) string {
 			_, reason, _ := strings.Cut(whole(v), ": ")
 			return reason
 		}},
@@ -242,19 +243,21 @@ func historyView(k *kinds.Kind, several bool) cli.View[version] {
 	if !k.Passing {
 		number := func(v version) string { return strconv.FormatUint(v.Number, 10) }
 		columns[0].Optional = true // people go by the version
-		columns = append(columns, cli.Column[version]{Title: "VERSION", Value: number, Brief: func(v version) string { return "v" + number(v) }})
+		columns = append(columns, cli.Column[version]{
+			Title: "VERSION", Holds: holds.Essential, Value: number, Brief: func(v version) string { return "v" + number(v) },
+		})
 	}
 	if several {
-		columns = append(columns, cli.Column[version]{Title: "ID", Value: func(v version) string { return v.id }})
+		columns = append(columns, cli.Column[version]{Title: "ID", Holds: holds.ID, Value: func(v version) string { return v.id }})
 	}
 	return cli.View[version]{
 		ID: revision, Name: revision,
 		Columns: append(columns,
-			cli.Column[version]{Title: "WHEN", Value: func(v version) string { return v.At }},
+			cli.Column[version]{Title: "WHEN", Holds: holds.Time, Value: func(v version) string { return v.At }},
 			cli.Column[version]{Title: "WHO", Value: func(v version) string { return v.Actor }},
 			cli.Column[version]{Title: "ACTION", Value: func(v version) string { return v.verb }, Fit: cli.Fit{Where: cli.InFull}},
-			cli.Column[version]{Title: "CHANGED", Value: changedFields, Brief: actionOrFields},
-			cli.Column[version]{Title: "MESSAGE", Value: func(v version) string { return v.Message }},
+			cli.Column[version]{Title: "CHANGED", Holds: holds.Essential, Value: changedFields, Brief: actionOrFields},
+			cli.Column[version]{Title: "MESSAGE", Holds: holds.Message, Value: func(v version) string { return v.Message }},
 		),
 	}
 }

@@ -14,7 +14,9 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/cmd/ctl/internal/command"
+	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 )
 
@@ -113,7 +115,13 @@ func showOutages(env *command.Env, all []outage) error {
 	if err := env.Printf("\nOutages:"); err != nil {
 		return err
 	}
-	return p.Table([]string{"DOWN", "BACK", "FOR", "REASON"}, rows...)
+	headings := []cli.Heading{
+		{Title: "DOWN", Holds: holds.Time},
+		{Title: "BACK", Holds: holds.Time},
+		{Title: "FOR"},
+		{Title: "REASON"},
+	}
+	return p.Table(headings, rows...)
 }
 
 func (o outage) end() string {

@@ -11,6 +11,7 @@ import (
 	"holdfast/cmd/ctl/internal/command"
 	"holdfast/internal/cli"
 	"holdfast/internal/cli/display"
+	"holdfast/internal/cli/holds"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/task"
 )
@@ -51,7 +52,14 @@ func printTaskStates(ctx context.Context, env *command.Env, c *client.Client, fo
 		rows = append(rows, []string{strconv.FormatUint(v.Revision, 10), display.Time(v.At), state, node, message})
 	}
 	p.Format = cli.Table
-	return p.Table([]string{"REVISION", "WHEN", "STATE", "NODE", "MESSAGE"}, rows...)
+	headings := []cli.Heading{
+		{Title: "REVISION"},
+		{Title: "WHEN", Holds: holds.Time},
+		{Title: "STATE", Holds: holds.Essential},
+		{Title: "NODE", Holds: holds.Name},
+		{Title: "MESSAGE", Holds: holds.Message},
+	}
+	return p.Table(headings, rows...)
 }
 
 // taskMessage returns what there is to say about a task besides its state.

@@ -5,7 +5,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
-	"holdfast/cmd/ctl/internal/command"
+	"holdfast/cmd/ctl/internal/command/servicelist"
 	"holdfast/cmd/ctl/internal/deploy/glance"
 	"holdfast/cmd/ctl/internal/deploy/rollout"
 	"holdfast/internal/cli/display"
@@ -59,14 +59,9 @@ func service(ctx context.Context, q *request) (v serviceView, _ error) {
 
 	v = serviceView{
 		serviceRow: rowOf(o), ID: s.ID, Version: s.Meta.Generation, Labels: glance.Labels(s.Spec.Annotations.Labels),
-		Logs: q.mayReadLogs(), Runs: runsOf(s),
+		Logs: q.mayReadLogs(), Runs: runsOf(s), Ports: servicelist.Ports(s),
 	}
 	q.Title = v.Name
-	for _, column := range command.ViewOf(kinds.Service()).Columns {
-		if column.Title == "PORTS" {
-			v.Ports = column.Value(s)
-		}
-	}
 	if v.Settings, err = readSettings(ctx, q, s); err != nil {
 		return v, err
 	}

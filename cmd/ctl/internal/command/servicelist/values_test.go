@@ -1,10 +1,10 @@
-package service
+package servicelist
 
 import (
 	"testing"
 
 	"holdfast/api"
-	"holdfast/internal/model/kinds"
+	"holdfast/cmd/ctl/internal/command/docker"
 )
 
 func TestListShowsUpdatesThatHaveStopped(t *testing.T) {
@@ -18,9 +18,9 @@ func TestListShowsUpdatesThatHaveStopped(t *testing.T) {
 
 		"update paused: waiting for ctl service resume": {update: api.UpdateStatus{State: api.UpdateStatus_PAUSED, PausedByUser: true}},
 	} {
-		notes := map[string]string{"s": c.note}
-		if addUpdates(notes, []kinds.Object{&api.Service{ID: "s", UpdateStatus: &c.update}}); notes["s"] != want {
-			t.Errorf("got %q, want %q", notes["s"], want)
+		facts := Facts{Statuses: map[string]*docker.Status{"s": {Note: c.note}}, Confirmed: true}
+		if got := facts.note(&api.Service{ID: "s", UpdateStatus: &c.update}); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
