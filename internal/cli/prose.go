@@ -3,6 +3,7 @@ package cli
 import (
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -10,56 +11,62 @@ import (
 	"holdfast/internal/cli/display"
 )
 
-// The layouts of ShortTime.
-const (
-	recentLayout  = "Jan 02 15:04:05"
-	distantLayout = "2006-01-02 15:04"
-)
-
 // ShortTime returns a time as the user's clock shows it. Within half a year of now, it has seconds in place of the year.
 func ShortTime(at, now time.Time) string {
 	const halfYear = 183 * 24 * time.Hour
 	at = at.In(now.Location())
 	if now.Sub(at).Abs() < halfYear {
-		return at.Format(recentLayout)
+		return at.Format("Jan 02 15:04:05")
 	}
-	return at.Format(distantLayout)
+	return at.Format("2006-01-02 15:04")
 }
 
 // ForPeople rewrites a message for a terminal. Managers write times in UTC and quote engines, because they do not know who reads that.
 // The text must not be the output of a container.
 func ForPeople(text string, now time.Time) string {
 	text = display.PlainExits(text)
+	for _, m := range slices.Backward(TimesIn(text)) {
+		text = text[:m.Start] + phrase(text[:m.Start], m, now) + text[m.End:]
+	}
+	return text
+}
+
+// Mention is a time in a sentence, with its preposition.
+type Mention struct {
+	Start, End  int // of both, in the sentence
+	Preposition string
+	Exact       string // the time as it is written
+	At          time.Time
+}
+
+// TimesIn finds the times in a sentence. Stored messages, the notes of managers and the errors of engines have them only as text.
+func TimesIn(text string) (all []Mention) {
 	if !strings.Contains(text, ":") {
-		return text
+		return nil
 	}
 
 	// The preposition tells a time in a sentence from one in a command.
-	times := regexp.MustCompile(`\b(again at|at|since|until|from|on|before|after) (\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))`)
-	var local strings.Builder
-	done := 0
+	times := regexp.MustCompile(`\b(at|since|until|from|on|before|after) (\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))`)
 	for _, found := range times.FindAllStringSubmatchIndex(text, -1) {
-		at, err := time.Parse(time.RFC3339, text[found[4]:found[5]])
-		isFlag := strings.HasSuffix(text[:found[0]], "-")
-		if err != nil || isFlag {
-			continue
+		preposition, exact := text[found[2]:found[3]], text[found[4]:found[5]]
+		at, err := time.Parse(time.RFC3339, exact)
+		if isFlag := strings.HasSuffix(text[:found[0]], "-"); err == nil && !isFlag {
+			all = append(all, Mention{Start: found[0], End: found[1], Preposition: preposition, Exact: exact, At: at})
 		}
-		local.WriteString(text[done:found[0]] + phrase(text[found[2]:found[3]], at, now))
-		done = found[1]
 	}
-	return local.String() + text[done:]
+	return all
 }
 
-// phrase returns a time after its preposition. For a restart, people want to know how long it takes.
-func phrase(preposition string, at, now time.Time) string {
-	wait := at.Sub(now).Round(time.Second)
-	switch {
-	case preposition != "again at":
-		return preposition + " " + ShortTime(at, now)
+// phrase returns the words for a time that follows some text. For a restart, people want to know how long it takes.
+func phrase(before string, m Mention, now time.Time) string {
+	wait := m.At.Sub(now).Round(time.Second)
+	switch isRestart := strings.HasSuffix(before, "again ") && m.Preposition == "at"; {
+	case !isRestart:
+		return m.Preposition + " " + ShortTime(m.At, now)
 	case wait <= 0:
-		return "again now"
+		return "now"
 	}
-	return "again in " + display.Duration(wait)
+	return "in " + display.Duration(wait)
 }
 
 // Prose is ForPeople if the output goes to a terminal. Otherwise it returns the text as it is.

@@ -164,6 +164,14 @@ func (e *Env) Notef(format string, args ...any) {
 	fmt.Fprintf(e.Streams.Err, "%s\n", cli.Clean(text)) //nolint:errcheck // see above
 }
 
+// TimeInNote returns a time as the reader of Notef needs it.
+func (e *Env) TimeInNote(at time.Time) string {
+	if cli.IsTerminal(e.Streams.Err) {
+		return cli.ShortTime(at, e.Clock())
+	}
+	return at.UTC().Format(time.RFC3339)
+}
+
 // Func is the body of a command.
 type Func func(ctx context.Context, c *client.Client, args []string) error
 

@@ -156,7 +156,7 @@ func noteExpiry(env *command.Env, b ca.Bundle, ttl *types.Duration) {
 	if err != nil {
 		return
 	}
-	switch until := issued.Valid.Until.Format(time.RFC3339); {
+	switch until := env.TimeInNote(issued.Valid.Until); {
 	case issued.Valid.Until.Sub(issued.IssuedAt()) < time.Duration(ttl.Seconds)*time.Second-rounding:
 		env.Notef("the certificate expires at %s, earlier than --ttl requests, because it cannot outlive the certificate that issued it", until)
 	case env.HumanOutput():

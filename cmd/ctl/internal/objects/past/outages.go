@@ -100,7 +100,7 @@ func showOutages(env *command.Env, all []outage) error {
 	p := env.Printer()
 	if p.Width == 0 { // scripts rely on the columns of standard output
 		for _, o := range all {
-			env.Notef("%s", o.sentence())
+			env.Notef("%s", o.sentence(env))
 		}
 		return nil
 	}
@@ -138,9 +138,16 @@ func (o outage) length(now time.Time) string {
 	return display.Age(o.Since, now)
 }
 
-func (o outage) sentence() string {
-	since := cmp.Or(display.Time(o.Since), "an unknown time")
-	text := fmt.Sprintf("%s was down from %s until %s", o.node, since, display.Time(o.Until))
+func (o outage) sentence(env *command.Env) string {
+	when := func(t *types.Timestamp) string {
+		if at, err := types.TimestampFromProto(t); err == nil {
+			return env.TimeInNote(at)
+		}
+		return "an unknown time"
+	}
+
+	since := when(o.Since)
+	text := fmt.Sprintf("%s was down from %s until %s", o.node, since, when(o.Until))
 	switch {
 	case o.Until == nil:
 		text = fmt.Sprintf("%s has been down since %s", o.node, since)

@@ -3,7 +3,7 @@ package page
 import (
 	"html/template"
 	"net/url"
-	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,11 +57,8 @@ func decimal(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // functions returns what the templates can call.
 func functions(clock func() time.Time) template.FuncMap {
-	// These are the phrases in which the explanations of a service give a time.
-	times := regexp.MustCompile(`(?:^the (?:last run completed|last run failed|next run is due|service was stopped)| starts again)` +
-		` (at (\d{4}-\S+Z))`)
 	return template.FuncMap{
-		"timed":   func(line string) sentence { return timed(times, line, clock()) },
+		"timed":   func(line string) sentence { return timed(line, clock()) },
 		"when":    func(t *types.Timestamp) string { return relative(t, clock()) },
 		"exactly": display.Time,
 		"prose":   prose,
@@ -78,23 +75,23 @@ func prose(text string) string { return cli.Clean(display.PlainExits(text)) }
 // sentence is a line of an explanation with a relative time in it. Without a time, only Before is set.
 type sentence struct{ Before, Relative, Exact, After string }
 
-// timed replaces the "at TIME" that a pattern finds in a line. The pattern's groups are those words, and the time alone.
-func timed(pattern *regexp.Regexp, line string, now time.Time) sentence {
-	found := pattern.FindStringSubmatchIndex(line)
-	if found == nil {
-		return sentence{Before: line}
+// timed makes the time relative in the phrases with which ctl explains a service. Other lines may be the words of a container.
+func timed(line string, now time.Time) sentence {
+	for _, m := range cli.TimesIn(line) {
+		s := sentence{Before: line[:m.Start], Exact: m.Exact, After: line[m.End:]}
+		isAhead := s.Before == "the next run is due " || strings.HasSuffix(s.Before, " starts again ")
+		isPast := slices.Contains([]string{"the last run completed ", "the last run failed ", "the service was stopped "}, s.Before)
+		switch {
+		case m.Preposition != "at":
+		case isAhead: // a restart is often only seconds away, which relative would take for a difference between clocks
+			s.Relative = "in " + display.Age(timestamp(now), m.At)
+			return s
+		case isPast:
+			s.Relative = relative(timestamp(m.At), now)
+			return s
+		}
 	}
-	s := sentence{Before: line[:found[2]], Exact: line[found[4]:found[5]], After: line[found[3]:]}
-	at, err := time.Parse(time.RFC3339, s.Exact)
-	if err != nil {
-		return sentence{Before: line}
-	}
-	// A restart is often only seconds away, which relative would take for a difference between clocks.
-	s.Relative = relative(timestamp(at), now)
-	if strings.HasSuffix(s.Before, " again ") || strings.HasSuffix(s.Before, " due ") {
-		s.Relative = "in " + display.Age(timestamp(now), at)
-	}
-	return s
+	return sentence{Before: line}
 }
 
 // shortID returns the beginning of an ID, as the tables of ctl show it. Commands accept it.
