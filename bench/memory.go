@@ -40,6 +40,33 @@ func (b *bench) memory(ctx context.Context) error {
 	return nil
 }
 
+// memoryAfterPuts replaces the same few accounts again and again, and reports the memory directly afterwards. Most of that is history. It
+// needs a cluster of its own.
+func (b *bench) memoryAfterPuts(ctx context.Context) error {
+	const puts, clients = 150_000, 64
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	before, _, err := usage(b.processes())
+	if err != nil {
+		return err
+	}
+
+	began := time.Now()
+	if err := b.repeat(ctx, puts, clients, b.put); err != nil {
+		return err
+	}
+	rate := puts / time.Since(began).Seconds()
+
+	after, memory, err := usage(b.processes())
+	if err != nil {
+		return err
+	}
+	cpu := (after - before).Seconds() / puts * 100_000
+	b.add(measured{Work: "150,000 puts", Clients: clients, Rate: rate, CPU: cpu, Memory: float64(memory) / (1 << 20)})
+	return nil
+}
+
 // repeat calls do a number of times in all, from many clients at once.
 func (b *bench) repeat(ctx context.Context, times, clients int, do func(context.Context, client) error) error {
 	var started atomic.Int64

@@ -73,9 +73,11 @@ func (b *bench) typedPuts(ctx context.Context, clients int) error {
 	if err := b.openBank(ctx); err != nil {
 		return err
 	}
-	return b.load(ctx, "typed put", clients, 1, func(ctx context.Context, _ client) error {
-		return b.bank.put(ctx, accountName(rand.N(accounts)), int(b.created.Add(1)))
-	})
+	return b.load(ctx, "typed put", clients, 1, b.put)
+}
+
+func (b *bench) put(ctx context.Context, _ client) error {
+	return b.bank.put(ctx, accountName(rand.N(accounts)), int(b.created.Add(1)))
 }
 
 // typedGets reads accounts from many goroutines of one program.

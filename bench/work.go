@@ -84,6 +84,7 @@ func works() []work {
 			return append(forEach([]int{1, 64}, (*bench).httpPuts), forEach([]int{1, 64}, (*bench).httpGets)...)
 		}},
 		{name: "memory", steps: just((*bench).memory), usesDefaults: true, anew: true},
+		{name: "history", steps: just((*bench).memoryAfterPuts), usesDefaults: true, anew: true},
 		{name: "strain", steps: just((*bench).strain), anew: true},
 	}
 }
