@@ -59,7 +59,7 @@ build: ## Build bin/managerd and bin/ctl.
 all: bin/optimized ## Build the programs, their man pages and their completion.
 
 # Not phony, so that sudo make install needs no Go after make.
-bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -name '*.pgo' -o -path '*/internal/ui/page/*' \) -print) \
+bin/share: $(shell find . \( -name bin -o -name .git -o -name test \) -prune -o -type f \( -name '*.go' -o -name go.sum -o -name '*.pgo' -o -path '*/cmd/ui/page/*' \) -print) \
 		$(wildcard docs/reference/*.md .git/logs/HEAD)
 	$(MAKE) --no-print-directory build $(TOOLS)/go-md2man
 	rm -rf $@ $@.tmp && ./scripts/share bin $(TOOLS)/go-md2man $@.tmp && mv $@.tmp $@
