@@ -154,8 +154,11 @@ func (m *image) saveLog(emit func(marshaler) error) error {
 }
 
 func (m *image) saveVersions(emit func(marshaler) error) error {
+	var stored holdfast.StoredVersion
+	var buffer []byte
 	for v := range m.root.versions.All() {
-		if err := emit(v); err != nil {
+		stored = v.Stored(&buffer)
+		if err := emit(&stored); err != nil {
 			return err
 		}
 	}

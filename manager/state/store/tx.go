@@ -90,7 +90,7 @@ func (tx *Tx) lastGeneration(t *AnyTable, id string) uint64 {
 	if n := tx.ahead.At(t.objects.Key(id)); n != nil {
 		return n.LastGeneration
 	}
-	return tx.root.versions.Last(t.Kind(), id).GetNumber()
+	return tx.root.versions.LastNumber(t.Kind(), id)
 }
 
 // createdMeta returns the meta of a new object. last is its lastGeneration.

@@ -39,12 +39,13 @@ func (v Version) Since() uint64 {
 // depend on the floor.
 func (l Log) Versions(t *AnyTable, id string) iter.Seq[Version] {
 	return func(yield func(Version) bool) {
+		var buffer []byte
 		for v := range l.root.versions.OfObject(t.Kind(), id) {
 			if v.Until > l.revision {
 				continue
 			}
-			o := t.objects.Decode(records.Record{ID: id, Data: v.Object})
-			if !yield(Version{Object: o, Until: v.Until, Removal: v.Removal}) {
+			o := t.objects.Decode(records.Record{ID: id, Data: v.Object(&buffer)})
+			if !yield(Version{Object: o, Until: v.Until, Removal: v.Removal()}) {
 				return
 			}
 		}
@@ -132,12 +133,13 @@ func (p *specsTx) matching(t *AnyTable, x *field, value string, prefix bool) (fo
 func (l Log) OnceNamed(t *AnyTable, name string) iter.Seq[string] {
 	last := ""
 	return func(yield func(string) bool) {
+		var buffer []byte
 		for v := range l.root.versions.OfKind(t.Kind()) {
-			if v.ID == last || v.Until > l.revision || !strings.EqualFold(string(t.objects.Name(v.Object)), name) {
+			if v.ID() == last || v.Until > l.revision || !strings.EqualFold(string(t.objects.Name(v.Head(&buffer))), name) {
 				continue
 			}
-			last = v.ID
-			if !yield(v.ID) {
+			last = v.ID()
+			if !yield(last) {
 				return
 			}
 		}
@@ -149,7 +151,7 @@ func (l Log) ChangedSpecs(t *AnyTable, after uint64) []string {
 	changed := map[string]bool{}
 	for v := range l.root.versions.OfKind(t.Kind()) {
 		if v.Until > after && v.Until <= l.revision {
-			changed[v.ID] = true
+			changed[v.ID()] = true
 		}
 	}
 	for r := range t.objects.From(l.root.reader(), "") {
@@ -176,10 +178,11 @@ func (l Log) RevisionAt(at time.Time) (last uint64) {
 			last = max(last, revision)
 		}
 	}
+	var buffer []byte
 	for v := range l.root.versions.All() {
-		note(records.SpecAt(v.Object))
-		if v.Removal != nil {
-			note(v.Until, Time(v.Removal.At))
+		note(records.SpecAt(v.Head(&buffer)))
+		if removal := v.Removal(); removal != nil {
+			note(v.Until, Time(removal.At))
 		}
 	}
 	for _, t := range tables {
@@ -199,8 +202,17 @@ type SpecChange struct {
 	ID       string
 	Revision uint64
 
-	data    []byte
+	present []byte // the encoded object, or nil for an earlier version
+	earlier versions.Version
 	removal *holdfast.Removal // set if this is the removal
+}
+
+// head returns at least the records.Head of the object.
+func (c SpecChange) head(buffer *[]byte) []byte {
+	if c.present != nil {
+		return c.present
+	}
+	return c.earlier.Head(buffer)
 }
 
 // SpecChanges yields what is kept of the changes to the specs of a kind's objects, or of one object if id is not empty, in no order.
@@ -210,25 +222,31 @@ func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
 		earlier = l.root.versions.OfObject(t.Kind(), id)
 	}
 	return func(yield func(SpecChange) bool) {
-		made := func(id string, data []byte) bool {
-			revision, _ := records.SpecAt(data)
-			return revision > l.revision || yield(SpecChange{Table: t, ID: id, Revision: revision, data: data})
+		var buffer []byte
+		made := func(c SpecChange) bool {
+			c.Revision, _ = records.SpecAt(c.head(&buffer))
+			return c.Revision > l.revision || yield(c)
 		}
 		for v := range earlier {
-			removal := SpecChange{Table: t, ID: v.ID, Revision: v.Until, data: v.Object, removal: v.Removal}
-			if !made(v.ID, v.Object) || v.Removal != nil && v.Until <= l.revision && !yield(removal) {
+			c := SpecChange{Table: t, ID: v.ID(), earlier: v}
+			if !made(c) {
+				return
+			}
+			c.Revision, c.removal = v.Until, v.Removal()
+			if c.removal != nil && v.Until <= l.revision && !yield(c) {
 				return
 			}
 		}
+
 		txn := l.root.reader()
 		if id != "" {
 			if r := t.objects.Get(txn, id); r.Exists() {
-				made(id, r.Data)
+				made(SpecChange{Table: t, ID: id, present: r.Data})
 			}
 			return
 		}
 		for r := range t.objects.From(txn, "") {
-			if !made(r.ID, r.Data) {
+			if !made(SpecChange{Table: t, ID: r.ID, present: r.Data}) {
 				return
 			}
 		}
@@ -236,11 +254,12 @@ func (l Log) SpecChanges(t *AnyTable, id string) iter.Seq[SpecChange] {
 }
 
 // Name returns the name that the object had.
-func (c SpecChange) Name() string { return string(c.Table.objects.Name(c.data)) }
+func (c SpecChange) Name() string { return string(c.Table.objects.Name(c.head(new([]byte)))) }
 
 // Action returns what happened to the object.
 func (c SpecChange) Action() holdfast.Action {
-	created, _ := protofield.Last(records.Field(records.Field(c.data, records.FieldMeta), records.FieldCreatedVersion), records.FieldFirst)
+	meta := records.Field(c.head(new([]byte)), records.FieldMeta)
+	created, _ := protofield.Last(records.Field(meta, records.FieldCreatedVersion), records.FieldFirst)
 	switch {
 	case c.removal != nil:
 		return holdfast.Action_ACTION_REMOVE
@@ -255,13 +274,17 @@ func (c SpecChange) By() (actor, message string) {
 	if c.removal != nil {
 		return c.removal.Actor, c.removal.Message
 	}
-	meta := records.Field(c.data, records.FieldMeta)
+	meta := records.Field(c.head(new([]byte)), records.FieldMeta)
 	return string(records.Field(meta, records.FieldSpecActor)), string(records.Field(meta, records.FieldSpecMessage))
 }
 
 // Version returns the version that the change has made or removed. Its Until is only set for a removal.
 func (c SpecChange) Version() Version {
-	v := Version{Object: c.Table.objects.Decode(records.Record{ID: c.ID, Data: c.Table.objects.Essence(c.data)})}
+	data := c.Table.objects.Essence(c.present)
+	if c.present == nil {
+		data = c.earlier.Object(new([]byte))
+	}
+	v := Version{Object: c.Table.objects.Decode(records.Record{ID: c.ID, Data: data})}
 	if c.removal != nil {
 		v.Until, v.Removal = c.Revision, c.removal
 	}

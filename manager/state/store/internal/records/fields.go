@@ -82,6 +82,22 @@ func (t *Table) Name(data []byte) []byte {
 	return Field(annotations, FieldFirst)
 }
 
+// Head returns the beginning of an encoded object, up to the end of its ID, its meta, and its spec or annotations.
+func Head(data []byte) []byte {
+	end := 0
+	for at := 0; at < len(data); {
+		number, _, _, size := protofield.First(data[at:])
+		if size < 0 {
+			return data
+		}
+		at += size
+		if number <= fieldSpec {
+			end = at
+		}
+	}
+	return data[:end]
+}
+
 // Essence returns an encoded object without its status: only the ID, the meta and the spec.
 func (t *Table) Essence(data []byte) []byte {
 	hasSpec := t.hasSpec()

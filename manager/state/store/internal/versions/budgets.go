@@ -12,7 +12,7 @@ type budget string
 const maxBudgets = 8
 
 func budgetOf(v *holdfast.StoredVersion) budget {
-	kind := string(rune(v.Kind)) // sorts like the number
+	kind := versionsIn(v.Kind)
 	if v.Kind == holdfast.Kind_KIND_RESOURCE {
 		return budget(kind + records.KindOfResource(v.Object))
 	}
@@ -30,7 +30,8 @@ func (e *Editor) trimEach(limit int) {
 		if e.used[largest] <= limit && e.bytes/maxBudgets <= limit {
 			return
 		}
-		e.edit().drop(e.first(largest.keys()))
+		oldest, _ := e.first(largest.keys())
+		e.dropFrom(oldest)
 	}
 }
 
@@ -49,11 +50,12 @@ func (s *Set) largestBudget() (largest budget) {
 func (e *Editor) trimTogether(limit int) {
 	for e.bytes > limit {
 		var oldest *holdfast.StoredVersion
+		var itsAge string
 		for b := range e.used {
-			if v := e.first(b.keys()); oldest == nil || ageOf(v) < ageOf(oldest) {
-				oldest = v
+			if base, age := e.first(b.keys()); oldest == nil || age < itsAge {
+				oldest, itsAge = base, age
 			}
 		}
-		e.edit().drop(oldest)
+		e.dropFrom(oldest)
 	}
 }

@@ -2,6 +2,7 @@ package versions
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"holdfast/api/holdfast"
@@ -57,19 +58,33 @@ func (e *Editor) keep(c changelog.Change, t *holdfast.Transaction, purge bool, m
 	if !c.New.Exists() {
 		v.Removal = &holdfast.Removal{At: t.At, Actor: t.Caller, Message: t.Message}
 	}
-	e.edit().Add(v)
-	e.trimObject(kind, id, most)
+	e.add(v, most)
 }
 
-// trimObject drops the oldest versions of an object that has more than most.
-func (e *Editor) trimObject(kind holdfast.Kind, id string, most uint64) {
-	for list := e.listOf(kind, id); uint64(len(list)) > most; list = list[1:] {
-		e.edit().drop(list[0])
+// add adds a version, and drops the oldest ones of its object if that has more than most.
+func (e *Editor) add(v *holdfast.StoredVersion, most uint64) {
+	l := e.edit().open(v.Kind, v.ID)
+	if most == 1 && v.Number > lastNumber(l.runs) { // or the version would be a difference from one that is dropped at once
+		l.trim(0)
 	}
+	l.add(v)
+	l.trim(most)
+	l.close()
 }
 
 // forget drops all versions of an object.
-func (e *Editor) forget(kind holdfast.Kind, id string) { e.trimObject(kind, id, 0) }
+func (e *Editor) forget(kind holdfast.Kind, id string) {
+	l := e.edit().open(kind, id)
+	l.trim(0)
+	l.close()
+}
+
+// dropFrom drops the oldest version of the run with a base.
+func (e *Editor) dropFrom(base *holdfast.StoredVersion) {
+	l := e.edit().open(base.Kind, base.ID)
+	l.drop(slices.IndexFunc(l.runs, func(r run) bool { return r.base == base }))
+	l.close()
+}
 
 // Trim drops the oldest versions over the limit for their size, and those of objects that were removed too long ago. exists reports
 // whether there is an object now. isPerKind says whether each kind has the limit for itself.
@@ -79,8 +94,8 @@ func (e *Editor) Trim(limits *holdfast.VersionLimits, isPerKind bool, now time.T
 	} else {
 		e.trimTogether(limit)
 	}
-	for v := e.first(byRemoval); v != nil && IsOverdue(v, limits, now); v = e.first(byRemoval) {
-		if e.Last(v.Kind, v.ID) == v && !exists(v.Kind, v.ID) {
+	for v := e.OldestRemoval(); v != nil && IsOverdue(v, limits, now); v = e.OldestRemoval() {
+		if e.LastNumber(v.Kind, v.ID) == v.Number && !exists(v.Kind, v.ID) {
 			e.forget(v.Kind, v.ID)
 			continue
 		}
