@@ -96,7 +96,7 @@ func runHistory(
 	if showsTaskStates(env, k) && !o.status {
 		return printTaskStates(ctx, env, c, found)
 	}
-	if err := printHistory(env, k, found); err != nil {
+	if err := printHistory(env.Printer(), k, found); err != nil {
 		return err
 	}
 	return printOutages(ctx, env, c, found, o.newest)
@@ -110,7 +110,7 @@ func PrintLastChanges(ctx context.Context, env *command.Env, c *client.Client, k
 	if err != nil {
 		return err
 	}
-	if err := printHistory(env, k, found); err != nil {
+	if err := printHistory(env.Printer(), k, found); err != nil {
 		return err
 	}
 	return printOutages(ctx, env, c, found, newest)
@@ -195,8 +195,7 @@ type version struct {
 	id, verb string
 }
 
-func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) error {
-	p := env.Printer()
+func printHistory(p cli.Printer, k *kinds.Kind, found []*holdfast.Version) error {
 	all := make([]version, len(found))
 	ids := make(map[string]bool)
 	for i, v := range found {
@@ -209,8 +208,10 @@ func printHistory(env *command.Env, k *kinds.Kind, found []*holdfast.Version) er
 			Message: v.Message, Compacted: v.Compacted, Outcome: outcomeOf(v), Fields: fields(v.Fields), id: o.GetID(),
 			Step: v.Step, verb: Verb(v),
 		}
-		if all[i].Object, err = p.Encode(o); err != nil {
-			return err
+		if p.Format == cli.JSON { // a table does not show the object, and encoding it loads all descriptors
+			if all[i].Object, err = p.Encode(o); err != nil {
+				return err
+			}
 		}
 		ids[o.GetID()] = true
 	}
