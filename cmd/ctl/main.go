@@ -30,7 +30,7 @@ func run(args []string, streams cli.Streams, environ []string, clock func() time
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	env := &command.Env{Streams: streams, Environ: environ, Clock: clock}
-	ctl := root.New(env)
+	ctl := root.For(env, args)
 	ctl.SetArgs(args)
 	var err error
 	if complete.Asked(args) { // other commands start faster without it

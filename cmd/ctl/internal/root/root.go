@@ -2,6 +2,7 @@
 package root
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -31,34 +32,23 @@ import (
 	"holdfast/internal/model/kinds"
 )
 
-// New returns ctl with all its commands. Kinds of object without a package of their own get the common verbs.
-func New(env *command.Env) *cobra.Command {
-	root := usage.Group("ctl", "Manage a Holdfast cluster",
-		cluster.New(env),
-		node.New(env),
-		member.New(env),
-		service.New(env),
-		network.New(env),
-		volume.New(env),
-		volume.NewLocal(env),
-		resource.New(env),
-		secret.New(env),
-		config.New(env),
-		context.New(env),
-		task.New(env),
-		stack.New(env),
-		watchcmd.New(env),
-		diff.New(env),
-		lock.New(env),
-		command.WithoutOutput(ui.New(env), ""),
-		version.New(env),
-		command.WithoutOutput(complete.New(env), ""),
-	)
-	for _, k := range kinds.All() {
-		if !slices.ContainsFunc(root.Commands(), func(c *cobra.Command) bool { return c.Name() == k.Noun }) {
-			root.AddCommand(usage.Group(k.Noun, usage.Summary(k), verbs.All(env, k)...))
-		}
+// New returns ctl with all its commands.
+func New(env *command.Env) *cobra.Command { return For(env, nil) }
+
+// For returns ctl with the commands that a command line can reach. If that begins with a noun, the other nouns are left out, since
+// declaring all their flags would slow down every start.
+func For(env *command.Env, args []string) *cobra.Command {
+	all := nouns()
+	names := slices.Sorted(maps.Keys(all))
+	if len(args) > 0 && all[args[0]] != nil {
+		names = args[:1]
 	}
+
+	root := usage.Group("ctl", "Manage a Holdfast cluster")
+	for _, name := range names {
+		root.AddCommand(all[name](env))
+	}
+
 	root.Long = help
 	root.Example = `  ctl service create --name web --replicas 3 --publish 8080:80 nginx:alpine
   ctl stack deploy -c compose.yml shop
@@ -73,4 +63,37 @@ func New(env *command.Env) *cobra.Command {
 	version.AddFlag(env, root)
 	commandline.SetHelp(root, layout())
 	return root
+}
+
+// nouns returns the constructors of the commands directly below ctl, by name. Kinds of object without a package of their own get the
+// common verbs.
+func nouns() map[string]func(*command.Env) *cobra.Command {
+	all := map[string]func(*command.Env) *cobra.Command{
+		"cluster":      cluster.New,
+		"node":         node.New,
+		"member":       member.New,
+		"service":      service.New,
+		"network":      network.New,
+		"volume":       volume.New,
+		"local-volume": volume.NewLocal,
+		"resource":     resource.New,
+		"secret":       secret.New,
+		"config":       config.New,
+		"context":      context.New,
+		"task":         task.New,
+		"stack":        stack.New,
+		"watch":        watchcmd.New,
+		"diff":         diff.New,
+		"lock":         lock.New,
+		"version":      version.New,
+		"ui":           func(env *command.Env) *cobra.Command { return command.WithoutOutput(ui.New(env), "") },
+		"completion":   func(env *command.Env) *cobra.Command { return command.WithoutOutput(complete.New(env), "") },
+	}
+
+	for _, k := range kinds.All() {
+		if all[k.Noun] == nil {
+			all[k.Noun] = func(env *command.Env) *cobra.Command { return usage.Group(k.Noun, usage.Summary(k), verbs.All(env, k)...) }
+		}
+	}
+	return all
 }
