@@ -20,6 +20,7 @@ import (
 )
 
 func main() {
+	postponeCollection()
 	lock.RunKeeper()
 	exitOnInterrupt()
 	os.Exit(run(os.Args[1:], cli.System(), os.Environ(), time.Now))
