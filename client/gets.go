@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,7 +18,9 @@ import (
 const (
 	// maxGets is the number of operations that a manager accepts in one Read.
 	maxGets = 64
-	// largeGet is the size of a get that is sent alone. No name is that long.
+	// fewGets is the number of gets up to which a Read is sent with others.
+	fewGets = 8
+	// largeGet is the size of a Read that is sent alone. No name is that long.
 	largeGet = 1 << 10
 
 	// largeResult is the size of a result for which other gets should not wait. On a slow link, 64 of them take half a second.
@@ -31,7 +34,7 @@ const (
 	urgentGet = 10 * getPatience
 )
 
-// gets sends concurrent calls of Objects.Read that have a single get as one call. That call begins after all of them, so they remain
+// gets sends concurrent calls of Objects.Read that have a few gets as one call. That call begins after all of them, so they remain
 // linearizable. All gets have the same read mode, since a manager without a leader can answer only some modes.
 type gets struct {
 	gatherer[get]
@@ -62,19 +65,20 @@ func (gs *gets) noteSize(request *holdfast.GetRequest, result *holdfast.ReadResu
 }
 
 // mayBeLarge reports whether a get is of a kind that has just had a large result. A shared reply arrives only as a whole.
-func (gs *gets) mayBeLarge(request *holdfast.GetRequest) bool {
+func (gs *gets) mayBeLarge(operation *holdfast.ReadOperation) bool {
+	request := operation.GetGet()
 	gs.largeMu.Lock()
 	defer gs.largeMu.Unlock()
 	at, wasLarge := gs.largeAt[readKind{request.Kind, request.ResourceKind}]
 	return wasLarge && time.Since(at) <= largeMemory
 }
 
-// get is a get that is sent with others.
+// get is a Read that is sent with others.
 type get struct {
-	holdfast.GetRequest
-	atLeast uint64 // the revision for the mode wire.Min
+	wanted  []holdfast.GetRequest // copies, since the caller may leave before they are sent
+	atLeast uint64                // the revision for the mode wire.Min
 
-	result   *holdfast.ReadResult
+	results  []*holdfast.ReadResult
 	revision uint64 // that was read
 }
 
@@ -92,13 +96,13 @@ func (e *endpoint) read(ctx context.Context, request *holdfast.ReadRequest, repl
 		return alone()
 	}
 
-	wanted := request.Operations[0].GetGet()
+	operations := request.Operations
 	defer func() {
-		for _, result := range reply.Results {
-			gs.noteSize(wanted, result)
+		for i := range min(len(operations), len(reply.Results)) {
+			gs.noteSize(operations[i].GetGet(), reply.Results[i])
 		}
 	}()
-	if gs.mayBeLarge(wanted) {
+	if slices.ContainsFunc(operations, gs.mayBeLarge) {
 		return alone()
 	}
 	if gs.first() {
@@ -106,21 +110,26 @@ func (e *endpoint) read(ctx context.Context, request *holdfast.ReadRequest, repl
 		return alone()
 	}
 
-	g, err := gs.share(ctx, get{GetRequest: *wanted, atLeast: fresh.Revision})
+	wanted := make([]holdfast.GetRequest, len(operations))
+	for i, operation := range operations {
+		wanted[i] = *operation.GetGet()
+	}
+	g, err := gs.share(ctx, get{wanted: wanted, atLeast: fresh.Revision})
 	switch {
 	case err != nil && (ctx.Err() != nil || isAboutManager(err)):
 		return err
 	case err != nil, g.revision < g.atLeast: // the error may be that of another get
 		return alone()
 	}
-	reply.Revision, reply.Results = g.revision, []*holdfast.ReadResult{g.result}
+	reply.Revision, reply.Results = g.revision, g.results
 	return nil
 }
 
-// shareable returns the read mode of a request. ok is false unless it is a single get, without other headers that matter.
+// shareable returns the read mode of a request. ok is false unless it has only a few gets, without other headers that matter.
 func shareable(ctx context.Context, request *holdfast.ReadRequest) (fresh wire.Freshness, ok bool) {
 	operations := request.GetOperations()
-	if len(operations) != 1 || operations[0].GetGet() == nil || request.Size() > largeGet {
+	isList := func(o *holdfast.ReadOperation) bool { return o.GetGet() == nil }
+	if len(operations) == 0 || len(operations) > fewGets || slices.ContainsFunc(operations, isList) || request.Size() > largeGet {
 		return fresh, false
 	}
 	if deadline, has := ctx.Deadline(); has && time.Until(deadline) < urgentGet {
@@ -143,15 +152,22 @@ func isAboutManager(err error) bool {
 }
 
 // fit implements carrier.
-func (*gets) fit(waiting []*passenger[get]) int { return min(len(waiting), maxGets) }
+func (*gets) fit(waiting []*passenger[get]) (n int) {
+	for room := maxGets; n < len(waiting) && len(waiting[n].request.wanted) <= room; n++ {
+		room -= len(waiting[n].request.wanted)
+	}
+	return n
+}
 
 // send implements carrier.
 func (gs *gets) send(ctx context.Context, all []*passenger[get]) error {
 	// The call asks for the lowest revision, so that no get waits for that of another one.
 	lowest := all[0].request.atLeast
-	request := &holdfast.ReadRequest{Operations: make([]*holdfast.ReadOperation, len(all))}
-	for i, p := range all {
-		request.Operations[i] = &holdfast.ReadOperation{Op: &holdfast.ReadOperation_Get{Get: &p.request.GetRequest}}
+	request := &holdfast.ReadRequest{Operations: make([]*holdfast.ReadOperation, 0, len(all))}
+	for _, p := range all {
+		for i := range p.request.wanted {
+			request.Operations = append(request.Operations, &holdfast.ReadOperation{Op: &holdfast.ReadOperation_Get{Get: &p.request.wanted[i]}})
+		}
 		lowest = min(lowest, p.request.atLeast)
 	}
 	if gs.mode == wire.Min {
@@ -162,11 +178,15 @@ func (gs *gets) send(ctx context.Context, all []*passenger[get]) error {
 	if err := gs.client.invoke(gs.client.expecting(ctx), gs.conn, holdfast.Objects_Read_FullMethodName, request, reply); err != nil {
 		return err
 	}
-	if len(reply.Results) != len(all) {
-		return errkind.New(errkind.Internal, "the manager answered %d of %d gets", len(reply.Results), len(all))
+	if len(reply.Results) != len(request.Operations) {
+		return errkind.New(errkind.Internal, "the manager answered %d of %d gets", len(reply.Results), len(request.Operations))
 	}
-	for i, p := range all {
-		p.request.result, p.request.revision = reply.Results[i], reply.Revision
+
+	rest := reply.Results
+	for _, p := range all {
+		n := len(p.request.wanted)
+		p.request.results, rest = rest[:n:n], rest[n:]
+		p.request.revision = reply.Revision
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -50,19 +51,27 @@ func newReaders(t *testing.T) *readers {
 	return r
 }
 
-// get starts a get. The result is "NAME GENERATION", the kind of its error, or "" while it has not returned.
-func (r *readers) get(ctx context.Context, name string) func() string {
+// get starts a Read. The result is "NAME GENERATION" for each name, the kind of its error, or "" while it has not returned.
+func (r *readers) get(ctx context.Context, names ...string) func() string {
 	var result atomic.Value
 	result.Store("")
 	go func() {
-		get := &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, Name: name}}
-		reply, err := r.c.Objects().Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{{Op: get}}})
+		request := &holdfast.ReadRequest{}
+		for _, name := range names {
+			get := &holdfast.ReadOperation_Get{Get: &holdfast.GetRequest{Kind: holdfast.Kind_KIND_RESOURCE, Name: name}}
+			request.Operations = append(request.Operations, &holdfast.ReadOperation{Op: get})
+		}
+		reply, err := r.c.Objects().Read(ctx, request)
 		if err != nil {
 			result.Store(fmt.Sprint(errkind.Of(err)))
 			return
 		}
-		found := reply.Results[0].GetGet().Object.GetResource()
-		result.Store(fmt.Sprint(found.ID, " ", found.Meta.Generation))
+		var all []string
+		for _, one := range reply.Results {
+			found := one.GetGet().Object.GetResource()
+			all = append(all, fmt.Sprint(found.ID, " ", found.Meta.Generation))
+		}
+		result.Store(strings.Join(all, " "))
 	}()
 	synctest.Wait()
 	return func() string { return result.Load().(string) }
@@ -106,6 +115,29 @@ func TestGetsShareACall(t *testing.T) {
 	})
 }
 
+// A Read is never split, since all its gets must show one revision.
+func TestReadsOfAFewGetsShareACall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReaders(t)
+		r.occupy(t.Context())
+		var all []func() string
+		var want []string
+		for i, n := range []int{9, 2, 1, 8, 8, 8, 8, 8, 8, 8, 8} {
+			var names []string
+			for j := range n {
+				names = append(names, fmt.Sprint(i, "-", j))
+			}
+			all = append(all, r.get(t.Context(), names...))
+			want = append(want, strings.Join(names, " 0 ")+" 0")
+		}
+
+		wantResults(t, all, want...)
+		if got := slices.Sorted(slices.Values(r.sizes())); !slices.Equal(got, []int{8, 9, 59}) {
+			t.Errorf("the calls have %v gets", got)
+		}
+	})
+}
+
 func TestGetJoinsNoCallThatWasSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newReaders(t)
@@ -124,8 +156,10 @@ func TestGetDoesNotFailWithItsCompanions(t *testing.T) {
 		r.occupy(t.Context())
 		canceled, cancel := context.WithCancel(t.Context())
 		all := []func() string{r.get(canceled, "a"), r.get(t.Context(), "bad"), r.get(t.Context(), "c")}
+		all = append(all, r.get(t.Context(), "d", "bad"), r.get(t.Context(), "e", "f"))
 		cancel()
-		wantResults(t, all, fmt.Sprint(errkind.Canceled), fmt.Sprint(errkind.NotAllowed), "c 0")
+		refused := fmt.Sprint(errkind.NotAllowed)
+		wantResults(t, all, fmt.Sprint(errkind.Canceled), refused, "c 0", refused, "e 0 f 0")
 	})
 }
 
