@@ -198,13 +198,13 @@ func (l *call) try(ctx context.Context, e *endpoint, do func(context.Context, *e
 
 // withHeaders returns a context for one attempt, with the headers of the call.
 func (l *call) withHeaders(ctx context.Context) context.Context {
-	if l.write {
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.RequestID, l.requestID, wire.Format, strconv.Itoa(wire.KnownFormat))
+	if !l.write {
+		return l.c.expecting(ctx)
 	}
-	if l.write && l.uncertain {
+	if l.uncertain {
 		ctx = metadata.AppendToOutgoingContext(ctx, wire.Retry, "true")
 	}
-	return l.c.expecting(ctx)
+	return l.c.expecting(ctx, wire.RequestID, l.requestID, wire.Format, strconv.Itoa(wire.KnownFormat))
 }
 
 // canRetry records a failed attempt, and reports whether the call may be retried.

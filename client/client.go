@@ -249,14 +249,17 @@ func raise(highest *atomic.Uint64, to uint64) {
 }
 
 // expecting returns a context with which managers of another cluster, or from before a restore, refuse a call.
-func (c *Client) expecting(ctx context.Context) context.Context {
+//
+// more has the keys and values of other headers. They are added in the same step, since each step copies the earlier ones.
+func (c *Client) expecting(ctx context.Context, more ...string) context.Context {
+	headers := append(make([]string, 0, 8), more...)
 	if id := c.cluster.Load(); id != nil {
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.Cluster, *id)
+		headers = append(headers, wire.Cluster, *id)
 	}
 	if seen := c.incarnation.Load(); seen > 1 { // none is before the first
-		ctx = metadata.AppendToOutgoingContext(ctx, wire.Incarnation, strconv.FormatUint(seen, 10))
+		headers = append(headers, wire.Incarnation, strconv.FormatUint(seen, 10))
 	}
-	return ctx
+	return metadata.AppendToOutgoingContext(ctx, headers...)
 }
 
 // prefer makes e the endpoint that calls try first.

@@ -99,6 +99,10 @@ func (e *endpoint) probe(ctx context.Context) {
 // returns that failure. connect itself fails if neither happens within patience. The endpoint
 // then continues to connect.
 func (e *endpoint) connect(ctx context.Context, patience time.Duration) error {
+	if e.conn.GetState() == connectivity.Ready { // nearly always, so the timer and the wake-up of the balancer are worth saving
+		return nil
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	e.conn.Connect()
