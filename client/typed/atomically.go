@@ -62,7 +62,7 @@ func Atomically(ctx context.Context, c *client.Client, fn func(context.Context) 
 
 // attempt runs a transaction once. conflict is true if nothing was written and another attempt may succeed.
 func attempt(ctx context.Context, c *client.Client, fn func(context.Context) error) (conflict bool, err error) {
-	tx := &transaction{c: c, requestID: client.RequestID(ctx), items: map[key]entry{}, listed: map[key]*api.Resource{}}
+	tx := &transaction{snapshot: snapshot{c: c}, requestID: client.RequestID(ctx), items: map[key]entry{}, listed: map[key]*api.Resource{}}
 	err = fn(context.WithValue(ctx, transactionKey{}, tx))
 	preconditions, operations, compacted := tx.end()
 	if err == nil {

@@ -21,6 +21,12 @@ func TestConflicts(t *testing.T) {
 			return nil
 		}
 	}
+	getMany := func(names ...string) step {
+		return func(ctx context.Context, f *fixture) error {
+			_, err := f.GetMany(ctx, names...)
+			return err
+		}
+	}
 	list := func(selector string, bounds ...typed.Bound) step {
 		return func(ctx context.Context, f *fixture) error {
 			_, err := client.Collect(f.List(ctx, selector, bounds...))
@@ -49,6 +55,11 @@ func TestConflicts(t *testing.T) {
 		"other item":                {get("a"), add("b"), 1},
 		"absent name taken":         {get("b"), add("B"), 2},
 		"absent name in other kind": {get("b"), otherKind, 1},
+		"one of many changed":       {getMany("b", "a"), change, 2},
+		"one of many deleted":       {getMany("b", "a"), remove, 2},
+		"one of many taken":         {getMany("b", "a"), add("B"), 2},
+		"last of very many taken":   {getMany(append(absentNames(99), "z")...), add("z"), 2},
+		"none of many":              {getMany("b", "a"), add("c"), 1},
 		"list grows":                {list(""), add("b"), 2},
 		"list shrinks":              {list(""), remove, 2},
 		"listed item changed":       {list(""), change, 2},

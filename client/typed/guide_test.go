@@ -48,6 +48,7 @@ func TestGuideShowsTestedCode(t *testing.T) {
 	page := "\n" + read("../../README.md") + read("../../docs/program/store.md")
 	for heading, test := range map[string]string{
 		"# Holdfast": "readme_test.go", "## Owners and finalizers": "guide_test.go", "### Schema versions": "rewrite_test.go",
+		"### Reading several items": "many_test.go",
 	} {
 		block := regexp.MustCompile("(?s)\n" + heading + "\n.*?```go\n(.*?)```").FindStringSubmatch(page)
 		if block == nil {

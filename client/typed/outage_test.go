@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -31,6 +32,7 @@ import (
 type detour struct {
 	*client.Client
 	manager *grpc.ClientConn
+	after   atomic.Pointer[func(trailer metadata.MD)] // see afterNextCall
 
 	mu     sync.Mutex
 	holds  int   // how many of the next transactions are held back
@@ -65,6 +67,7 @@ func (d *detour) handle(_ any, stream grpc.ServerStream) error {
 	}
 	method, _ := grpc.MethodFromServerStream(stream)
 	headers, _ := metadata.FromIncomingContext(stream.Context())
+	headers.Delete(wire.Incarnation) // a test may have made one up
 	var trailer metadata.MD
 	pass := func() error {
 		return d.manager.Invoke(metadata.NewOutgoingContext(context.Background(), headers), method, request, &reply, grpc.Trailer(&trailer))
@@ -87,6 +90,9 @@ func (d *detour) handle(_ any, stream grpc.ServerStream) error {
 		return stream.Context().Err()
 	}
 	err := pass()
+	if fn := d.after.Swap(nil); fn != nil {
+		(*fn)(trailer)
+	}
 	stream.SetTrailer(trailer)
 	if err != nil {
 		return err

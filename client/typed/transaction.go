@@ -36,20 +36,18 @@ type entry struct {
 
 // transaction is one attempt of Atomically.
 type transaction struct {
-	c         *client.Client
 	requestID string // from client.WithRequestID, or empty
 
-	mu        sync.Mutex
-	revision  uint64 // that all reads show; 0 before the first one
-	items     map[key]entry
-	lists     []*holdfast.Unchanged
-	listed    map[key]*api.Resource // found by lists, which protect them already
-	fences    fences                // of all writes
-	nestings  []*nesting            // that have not returned yet
-	failure   error                 // why the transaction must not commit, though its function may succeed
-	compacted bool                  // a read has failed because the revision is gone
-	results   []*holdfast.Object    // of the commit
-	ended     bool
+	mu       sync.Mutex
+	snapshot // its client never changes, and needs no lock
+	items    map[key]entry
+	lists    []*holdfast.Unchanged
+	listed   map[key]*api.Resource // found by lists, which protect them already
+	fences   fences                // of all writes
+	nestings []*nesting            // that have not returned yet
+	failure  error                 // why the transaction must not commit, though its function may succeed
+	results  []*holdfast.Object    // of the commit
+	ended    bool
 }
 
 type transactionKey struct{}
@@ -75,39 +73,55 @@ func (tx *transaction) check(c *client.Client) error {
 func (tx *transaction) get(ctx context.Context, c *client.Client, k key) (*api.Resource, error) {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
-	if err := tx.check(c); err != nil {
+	if err := tx.load(ctx, c, k); err != nil {
 		return nil, err
 	}
-	if e, known := tx.items[k]; known {
-		tx.noteUse(ctx, k)
-		return e.now, nil
-	}
-	r, err := tx.fetch(ctx, k)
-	if err == nil {
-		tx.items[k] = entry{read: r, now: r}
-	}
-	return r, err
+	return tx.items[k].now, nil
 }
 
-// fetch reads a resource at the transaction's revision.
-func (tx *transaction) fetch(ctx context.Context, k key) (r *api.Resource, err error) {
-	r = tx.listed[k]
-	if r != nil {
-		return r, nil
+// getMany is get for several keys.
+func (tx *transaction) getMany(ctx context.Context, c *client.Client, keys []key) ([]*api.Resource, error) {
+	tx.mu.Lock()
+	defer tx.mu.Unlock()
+	if err := tx.load(ctx, c, keys...); err != nil {
+		return nil, err
 	}
+
+	found := make([]*api.Resource, len(keys))
+	for i, k := range keys {
+		found[i] = tx.items[k].now
+	}
+	return found, nil
+}
+
+// load gives each key an entry, and reads those that the transaction has not seen yet. The caller holds the lock.
+func (tx *transaction) load(ctx context.Context, c *client.Client, keys ...key) error {
+	if err := tx.check(c); err != nil {
+		return err
+	}
+
+	var unseen []key
+	for _, k := range keys {
+		_, isKnown := tx.items[k]
+		switch r := tx.listed[k]; {
+		case isKnown:
+			tx.noteUse(ctx, k)
+		case r != nil:
+			tx.items[k] = entry{read: r, now: r}
+		default:
+			unseen = append(unseen, k)
+		}
+	}
+
 	if tx.revision == 0 {
 		// Only a linearizable read will do, even before a write. The commit would notice an older state, but the caller's function would not.
-		r, tx.revision, err = lookUp(latest(ctx), tx.c, k)
-		return r, err
+		ctx = latest(ctx)
 	}
-	// A read at a revision must ask the leader. Most resources have not changed since, and for those the manager's own state is enough.
-	r, revision, err := lookUp(client.ReadAtLeast(ctx, tx.revision), tx.c, k)
-	if err != nil || revision == tx.revision || r != nil && r.Meta.Version.Index <= tx.revision {
-		return r, err
+	found, err := tx.read(ctx, unseen...)
+	for i, r := range found {
+		tx.items[unseen[i]] = entry{read: r, now: r}
 	}
-	r, _, err = lookUp(client.ReadAt(ctx, tx.revision), tx.c, k)
-	tx.compacted = tx.compacted || errkind.Is(err, errkind.OutOfRange)
-	return r, err
+	return err
 }
 
 // maxRewrites is how often modify starts again. Each time stands for another call's write, so only a function that writes its own

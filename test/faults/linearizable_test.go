@@ -109,6 +109,8 @@ const (
 	callsAtomically
 	callsDelete
 	callsGet
+	callsGetMany
+	callsUpdateAfterGetMany
 )
 
 // operate makes one call of a table. Whatever a run of its function is shown counts as a read, even if that run has no effect.
@@ -123,6 +125,15 @@ func (h *itemHistory) operate(
 			h.add(item, itemStep{does: "read", seen: i.Value}, from)
 			return fn(&i.Value)
 		})
+	}
+	getMany := func(ctx context.Context) (int, error) {
+		other := rand.N(len(h.ops))
+		otherName := fmt.Sprint("r", other)
+		found, err := table.GetMany(ctx, otherName, name)
+		if err == nil {
+			h.add(other, itemStep{does: "read", seen: found[otherName].Value}, from)
+		}
+		return found[name].Value, err
 	}
 
 	step.does = "read"
@@ -149,6 +160,16 @@ func (h *itemHistory) operate(
 		var found typed.Item[int]
 		found, err = table.Get(ctx, name)
 		step.seen = found.Value
+	case callsGetMany:
+		step.seen, err = getMany(ctx)
+	case callsUpdateAfterGetMany:
+		step = itemStep{does: "swap", value: fresh}
+		err = typed.Atomically(ctx, c, func(ctx context.Context) error {
+			if _, err := getMany(ctx); err != nil {
+				return err
+			}
+			return update(ctx, func(value *int) error { *value = fresh; return nil })
+		})
 	}
 
 	if errkind.Is(err, errkind.NotFound) {
@@ -163,7 +184,10 @@ func (h *itemHistory) operate(
 // use starts goroutines that share a client, so that their gets and writes share calls. They make the given calls, or else all.
 func (h *itemHistory) use(c *client.Client, goroutines int, calls ...tableCall) {
 	if len(calls) == 0 {
-		calls = []tableCall{callsPut, callsUpdate, callsIdleUpdate, callsFailingUpdate, callsAtomically, callsDelete, callsGet}
+		calls = []tableCall{
+			callsPut, callsUpdate, callsIdleUpdate, callsFailingUpdate, callsAtomically, callsDelete, callsGet,
+			callsGetMany, callsUpdateAfterGetMany,
+		}
 	}
 	table := openTable[int](h.t, c, "register")
 	for range goroutines {
@@ -228,7 +252,7 @@ func TestTablesAreLinearizableUnderPartitions(t *testing.T) {
 	}
 	moving := c.Client(append(c.Followers(), c.Leader())...)
 	h.use(moving, 7)
-	h.use(moving, 7, callsGet)
+	h.use(moving, 7, callsGet, callsGetMany)
 
 	follower := func() *testcluster.Member { return c.Followers()[0] }
 	for _, choose := range []func() *testcluster.Member{follower, c.Leader} {

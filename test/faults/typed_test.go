@@ -54,6 +54,14 @@ func (s shop) transfer(ctx context.Context) error {
 func (s shop) trade(ctx context.Context) error {
 	number, door, buyer := rand.N(seatNumbers), rand.N(2), rand.N(shopAccounts)
 	name := fmt.Sprintf("%d/%d", number, door)
+	if readsAhead := rand.N(2) == 0; readsAhead { // then the gets below make no calls
+		if _, err := s.seats.GetMany(ctx, fmt.Sprint(number, "/0"), fmt.Sprint(number, "/1")); err != nil {
+			return err
+		}
+		if _, err := s.accounts.GetMany(ctx, fmt.Sprint(buyer), fmt.Sprint(rand.N(shopAccounts))); err != nil {
+			return err
+		}
+	}
 	if seat, err := s.seats.Get(ctx, name); err == nil {
 		return errors.Join(s.seats.Delete(ctx, name), s.add(ctx, seat.Value, 1))
 	} else if !errkind.Is(err, errkind.NotFound) {
