@@ -155,7 +155,7 @@ func parse() (options, error) {
 }
 
 const usualWorks = "create,services,unchecked,together,transaction,get,list,watch,restart," +
-	"typed,put,typed-get,transfer,long,one-version,resources,bystanders,lock,http,memory,history"
+	"typed,put,typed-get,transfer,transfer-many,long,one-version,resources,bystanders,lock,http,memory,history"
 
 const allSystems = "holdfast,etcd," + withControllers + "," + plainGRPC + ",bare,swarmkit"
 

@@ -28,8 +28,8 @@ type bank interface {
 	get(ctx context.Context, name string) error
 	// keepOneVersion limits the history of each account, if the system can.
 	keepOneVersion(ctx context.Context) error
-	// transfer reads two accounts and writes both, in a serializable transaction with retries.
-	transfer(ctx context.Context, from, to string) error
+	// transfer reads two accounts and writes both, in a serializable transaction with retries. With prefetch, one call reads both.
+	transfer(ctx context.Context, from, to string, prefetch bool) error
 
 	// openIn adds an account to a branch, which is both a prefix of its name and a label.
 	openIn(ctx context.Context, branch, name string) error
@@ -113,9 +113,26 @@ func (b *bench) transfers(ctx context.Context, clients int) error {
 	return b.load(ctx, "typed transfer", clients, 1, b.transfer)
 }
 
+// transfersWithGetMany measures transfers that read both accounts in one call.
+func (b *bench) transfersWithGetMany(ctx context.Context, clients int) error {
+	if err := b.openBank(ctx); err != nil {
+		return err
+	}
+	return b.load(ctx, "transfer with GetMany", clients, 1, func(ctx context.Context, _ client) error {
+		from, to := twoAccounts()
+		return b.bank.transfer(ctx, from, to, true)
+	})
+}
+
 func (b *bench) transfer(ctx context.Context, _ client) error {
-	from := rand.N(accounts)
-	return b.bank.transfer(ctx, accountName(from), accountName(from+1+rand.N(accounts-1)))
+	from, to := twoAccounts()
+	return b.bank.transfer(ctx, from, to, false)
+}
+
+// twoAccounts returns the names of two different accounts, at random.
+func twoAccounts() (from, to string) {
+	i := rand.N(accounts)
+	return accountName(i), accountName(i + 1 + rand.N(accounts-1))
 }
 
 // longTransfers goes on for long enough that the accounts collect versions.

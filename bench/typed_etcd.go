@@ -55,7 +55,12 @@ func (b etcdBank) get(ctx context.Context, name string) error {
 // keepOneVersion does nothing, since etcd can only compact the history of all keys.
 func (etcdBank) keepOneVersion(context.Context) error { return nil }
 
-func (b etcdBank) transfer(ctx context.Context, from, to string) error {
+func (b etcdBank) transfer(ctx context.Context, from, to string, prefetch bool) error {
+	var prefetched []string
+	if prefetch {
+		prefetched = []string{from, to}
+	}
+
 	add := func(tx concurrency.STM, name string, amount int) error {
 		var a account
 		if err := json.Unmarshal([]byte(tx.Get(name)), &a); err != nil {
@@ -71,7 +76,7 @@ func (b etcdBank) transfer(ctx context.Context, from, to string) error {
 			return err
 		}
 		return add(tx, to, 1)
-	}, concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable))
+	}, concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable), concurrency.WithPrefetch(prefetched...))
 	return err
 }
 

@@ -28,8 +28,13 @@ func (b holdfastBank) open(ctx context.Context, name string) error {
 	return b.table.Create(ctx, typed.Item[account]{Name: name, Value: account{Notes: filler}})
 }
 
-func (b holdfastBank) transfer(ctx context.Context, from, to string) error {
+func (b holdfastBank) transfer(ctx context.Context, from, to string, prefetch bool) error {
 	return typed.Atomically(ctx, b.c, func(ctx context.Context) error {
+		if prefetch {
+			if _, err := b.table.GetMany(ctx, from, to); err != nil {
+				return err
+			}
+		}
 		if err := b.table.Update(ctx, from, func(a *typed.Item[account]) error { a.Value.Balance--; return nil }); err != nil {
 			return err
 		}

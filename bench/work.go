@@ -75,6 +75,7 @@ func works() []work {
 		{name: "put", steps: just(forEach([]int{1, 64}, (*bench).typedPuts)...), usesDefaults: true},
 		{name: "typed-get", steps: just((*bench).typedGets), usesDefaults: true},
 		{name: "transfer", steps: just(forEach([]int{1, 64}, (*bench).transfers)...), usesDefaults: true},
+		{name: "transfer-many", steps: just(forEach([]int{1, 64}, (*bench).transfersWithGetMany)...), usesDefaults: true},
 		{name: "long", steps: just((*bench).longTransfers), usesDefaults: true, anew: true},
 		{name: "one-version", steps: just((*bench).transfersWithOneVersion), usesDefaults: true, anew: true},
 		{name: "resources", steps: just((*bench).resourceTransactions)},
