@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/gogo/protobuf/types"
 
 	"holdfast/errkind"
@@ -43,7 +44,9 @@ func Check(path string, data []byte) error { return CheckEnclosing(path, data, 0
 
 // CheckEnclosing is Check for a document that has some levels of its own around the values of resources.
 func CheckEnclosing(path string, data []byte, levels int) error {
-	if depth(data) > MaxDepth+levels { // first, because encoding/json reports its own, higher limit as a syntax error
+	// The depth comes first, because the parsers report their own, higher limit as a syntax error. Counting is much faster than depth.
+	most, brackets := MaxDepth+levels, bytes.Count(data, []byte("{"))+bytes.Count(data, []byte("["))
+	if brackets > most && depth(data) > most {
 		return &errkind.Error{
 			Kind: errkind.Limit, Field: path, Max: fmt.Sprint(MaxDepth), Msg: fmt.Sprintf("is nested more than %d levels deep", MaxDepth),
 		}
@@ -51,7 +54,9 @@ func CheckEnclosing(path string, data []byte, levels int) error {
 	if !utf8.Valid(data) {
 		return errkind.Field(path, "is not JSON: it is not valid UTF-8")
 	}
-	if json.Valid(data) {
+
+	// This accepts the same as json.Valid, in a fraction of the time. Each write of a resource waits for it under the write lock.
+	if jsontext.Value(data).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) {
 		return nil
 	}
 	err := json.Unmarshal(data, new(json.RawMessage))
