@@ -39,7 +39,7 @@ type Transport interface {
 
 // Settings can change while the node runs. The zero value selects the defaults.
 type Settings struct {
-	SnapshotInterval uint64 // entries between two snapshots
+	SnapshotInterval uint64 // entries between two snapshots; more are used for a large state
 	SnapshotBytes    uint64 // bytes of entries between two snapshots; at least half the size of the last one is used
 	KeepEntries      uint64 // entries to keep in the log after a snapshot, for slow followers
 	KeepBytes        uint64 // bytes of entries to keep after a snapshot

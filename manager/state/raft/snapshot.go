@@ -42,13 +42,23 @@ func (n *Node) takeSnapshot(w applyTask) {
 	if s.since/measureAfterBytes != before/measureAfterBytes {
 		n.space.measureSoon()
 	}
-	settings := n.cfg.Settings()
-	due := n.machine.Applied().Index-s.last >= settings.SnapshotInterval || s.since >= max(settings.SnapshotBytes, s.size/2)
+	due := n.cfg.Settings().isSnapshotDue(n.machine.Applied().Index-s.last, s.since, s.size)
 	if s.writing || !due && !w.snapshot && !n.log.Damaged() {
 		return
 	}
 	s.writing, s.written = true, s.since
 	s.queue.put(n.machine.Image())
+}
+
+// bytesPerInterval is the size of a snapshot for which the interval in entries doubles. Loading these bytes takes at least five times
+// as long as replaying the entries of the default interval.
+const bytesPerInterval = 256 << 20
+
+// isSnapshotDue reports whether some entries with some bytes are worth a new snapshot, after one of a size. Both limits grow with that
+// size, so that the cost of snapshots for each write stays bounded. A restart replays the entries, which limits the growth.
+func (s Settings) isSnapshotDue(entries, bytes, size uint64) bool {
+	interval := s.SnapshotInterval + s.SnapshotInterval*size/bytesPerInterval
+	return entries >= interval || bytes >= max(s.SnapshotBytes, size/2)
 }
 
 // TakeSnapshot starts a snapshot, unless one is being written.
