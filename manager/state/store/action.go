@@ -60,5 +60,5 @@ func (c *StoreAction) apply(b *batch.Batch, revision uint64) (done changelog.Cha
 
 // newBatch returns an empty batch on top of the root, with room for some changes.
 func (r *root) newBatch(changes int) batch.Batch {
-	return batch.New(r.db, r.reader(), r.keys, r.usage, changes)
+	return batch.New(r.db, &r.directories, r.keys, r.usage, changes)
 }

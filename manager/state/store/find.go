@@ -154,7 +154,7 @@ func (t *AnyTable) merge(v view, now iter.Seq[records.Record], x *field, value s
 			if v.over != nil && v.over.hides(t, r) {
 				continue
 			}
-			o := t.object(v.root, r)
+			o := t.objectIn(v, r)
 			for len(others) > 0 && others[0].isBefore(x, o, value, prefix) {
 				if !yield(others[0].decoded(t)) {
 					return

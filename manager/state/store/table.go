@@ -38,7 +38,7 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 		}
 	}
 	v := tx.view()
-	r := t.pageOf(v, id).Get(id)
+	r := t.record(v, id)
 	if v.over != nil {
 		if o, other := v.over.get(t, id, r); other {
 			return o
@@ -47,7 +47,26 @@ func (t *AnyTable) Get(tx ReadTx, id string) state.Object {
 	if !r.Exists() {
 		return nil
 	}
-	return t.object(v.root, r)
+	return t.objectIn(v, r)
+}
+
+// record returns the record that the root of a view has for an ID.
+func (t *AnyTable) record(v view, id string) records.Record {
+	if v.last.is(t, id) {
+		return v.last.record
+	}
+	return t.pageOf(v, id).Get(id)
+}
+
+// objectIn is like object, for the root of a view.
+func (t *AnyTable) objectIn(v view, r records.Record) state.Object {
+	if v.last == nil {
+		return t.object(v.root, r)
+	}
+	if !v.last.is(t, r.ID) {
+		*v.last = lastRead{t, r, t.object(v.root, r)}
+	}
+	return v.last.object
 }
 
 // object returns the object of a record in a root. It is decoded only if the root does not have it decoded.

@@ -40,6 +40,7 @@ type Tx struct {
 	position map[records.Key]int // index in changes
 	ahead    *pipeline.Ahead
 	seen     overlay // the last result of overlay
+	last     lastRead
 	undo     []undo
 	dropped  int // objects that were created and removed again
 	request  state.Request
@@ -62,7 +63,9 @@ type undo struct {
 // the next revision.
 func (tx *Tx) Revision() uint64 { return tx.base }
 
-func (tx *Tx) view() view { return view{txn: tx.txn, root: tx.root, over: tx.overlay()} }
+func (tx *Tx) view() view {
+	return view{txn: tx.txn, root: tx.root, over: tx.overlay(), last: &tx.last}
+}
 
 // Now returns the time of the transaction, which comes from the leader's clock. It is before the time of an earlier transaction only if a
 // clock was wrong by more than MaxSkew.

@@ -25,7 +25,19 @@ type ReadTx interface {
 type view struct {
 	txn  *memdb.Txn // reads the root
 	root *root
-	over overlay // may be nil
+	over overlay   // may be nil
+	last *lastRead // nil unless only one goroutine uses the view
+}
+
+// lastRead is the object of a root that was decoded last. A write reads the object that it changes several times.
+type lastRead struct {
+	table  *AnyTable
+	record records.Record
+	object state.Object
+}
+
+func (l *lastRead) is(t *AnyTable, id string) bool {
+	return l != nil && l.table == t && l.record.ID == id
 }
 
 // overlay has some objects in other versions than a root.

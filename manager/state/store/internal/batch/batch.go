@@ -17,7 +17,7 @@ import (
 // for each change.
 type Batch struct {
 	db      *memdb.MemDB                     // never changed
-	read    *memdb.Txn                       // reads db
+	finder  *records.Directories             // finds the pages of db
 	pages   map[*records.Table]*records.Page // the last page that was read
 	objects map[records.Key]records.Record   // the newest version of each changed object
 	order   []place                          // of objects, as they came: IDs mostly rise, so that commit has little to sort
@@ -34,10 +34,10 @@ type place struct {
 	id    string
 }
 
-// New returns an empty batch on top of a state, with room for some changes. read reads db.
-func New(db *memdb.MemDB, read *memdb.Txn, keys indexes.Keys, used usage.Usage, changes int) Batch {
+// New returns an empty batch on top of a state, with room for some changes.
+func New(db *memdb.MemDB, finder *records.Directories, keys indexes.Keys, used usage.Usage, changes int) Batch {
 	return Batch{
-		db: db, read: read, pages: map[*records.Table]*records.Page{}, objects: make(map[records.Key]records.Record, changes),
+		db: db, finder: finder, pages: map[*records.Table]*records.Page{}, objects: make(map[records.Key]records.Record, changes),
 		order: make([]place, 0, changes), keys: keys, edits: make([][]keyset.Edit, len(keys)), usage: used,
 	}
 }
@@ -72,9 +72,17 @@ func (b *Batch) Get(t *records.Table, id string) records.Record {
 	if r, ok := b.objects[t.Key(id)]; ok {
 		return r
 	}
-	p := t.Near(b.read, b.pages[t], id)
-	b.pages[t] = p
-	return p.Get(id)
+	return b.pageOf(t, id).Get(id)
+}
+
+// pageOf returns the page that an ID belongs to, as it was before the batch. Mostly it is that of the ID before.
+func (b *Batch) pageOf(t *records.Table, id string) *records.Page {
+	p := b.pages[t]
+	if !p.Covers(id) {
+		p = b.finder.PageOf(b.db, b.finder.Reader(b.db), t, id)
+		b.pages[t] = p
+	}
+	return p
 }
 
 // set makes r the newest version of an object.
@@ -127,7 +135,7 @@ func (b *Batch) Commit() (*memdb.MemDB, error) {
 	txn := next.Txn(true)
 	defer txn.Abort() // does nothing after Commit
 	for t, records := range changed {
-		if err := t.Write(b.read, txn, records); err != nil {
+		if err := t.Write(b.pageOf, txn, records); err != nil {
 			return nil, err
 		}
 	}

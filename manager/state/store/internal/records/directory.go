@@ -54,7 +54,7 @@ func (d *Directories) PageOf(db *memdb.MemDB, txn *memdb.Txn, t *Table, id strin
 		return t.pageOf(txn, id)
 	}
 
-	const pagesPerSearch, least = 8, 8 // listing so many pages takes as long as a search
+	const pagesPerSearch, least = 8, 2 // listing so many pages takes as long as a search
 	one := d.of[t.Position]
 	pages := one.pages.Load()
 	if pages == nil {

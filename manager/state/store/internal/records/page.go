@@ -75,14 +75,6 @@ func (p *Page) Get(id string) Record {
 	return Record{}
 }
 
-// Near returns the page that an ID belongs to. Mostly it is that of the ID before, since IDs follow one another.
-func (t *Table) Near(txn *memdb.Txn, before *Page, id string) *Page {
-	if before.Covers(id) {
-		return before
-	}
-	return t.pageOf(txn, id)
-}
-
 // Covers reports whether an ID certainly belongs to the page. p may be nil.
 func (p *Page) Covers(id string) bool {
 	return p != nil && len(p.records) > 0 && id >= p.records[0].ID && id <= p.high

@@ -36,7 +36,10 @@ func TestTableIsASortedMap(t *testing.T) {
 
 		next := db.Snapshot()
 		txn := next.Txn(true)
-		if err := table.Write(db.Txn(false), txn, slices.Collect(maps.Values(changed))); err != nil {
+		before := func(t *records.Table, id string) *records.Page {
+			return new(records.Directories).PageOf(db, db.Txn(false), t, id)
+		}
+		if err := table.Write(before, txn, slices.Collect(maps.Values(changed))); err != nil {
 			t.Fatal(err)
 		}
 		txn.Commit()

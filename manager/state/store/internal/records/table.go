@@ -99,11 +99,11 @@ func (t *Table) Scan(txn *memdb.Txn) iter.Seq[Record] {
 	}
 }
 
-// Write writes changed records, one for each ID. Those without data are removed. before is the state before txn.
-func (t *Table) Write(before, txn *memdb.Txn, changed []Record) error {
+// Write writes changed records, one for each ID. Those without data are removed. pageOf finds pages as they were before txn.
+func (t *Table) Write(pageOf func(t *Table, id string) *Page, txn *memdb.Txn, changed []Record) error {
 	slices.SortFunc(changed, func(a, b Record) int { return strings.Compare(a.ID, b.ID) })
 	for len(changed) > 0 {
-		p := t.pageOf(before, changed[0].ID)
+		p := pageOf(t, changed[0].ID)
 		n := 1
 		for n < len(changed) && changed[n].ID <= p.high {
 			n++
