@@ -45,6 +45,10 @@ const (
 // maxEvents limits the events that wait for a task. A task that falls behind does a full pass instead.
 const maxEvents = 16384
 
+// maxClusterEvents is that limit for a task that watches only the cluster object, which seldom changes. The room for the events is taken
+// at once, and each garbage collection scans it.
+const maxClusterEvents = 256
+
 // Task is one job of the leader.
 type Task interface {
 	// Name returns the task's name for log messages, such as "compact history".
@@ -145,7 +149,11 @@ func (r *runner) follow(ctx context.Context) error {
 	if !wasOn {
 		kinds = []holdfast.Kind{holdfast.Kind_KIND_CLUSTER}
 	}
-	w, err := r.store.ViewAndWatch(maxEvents, func(store.ReadTx) error { return nil }, kinds...)
+	limit := maxEvents
+	if len(kinds) == 1 && kinds[0] == holdfast.Kind_KIND_CLUSTER {
+		limit = maxClusterEvents
+	}
+	w, err := r.store.ViewAndWatch(limit, func(store.ReadTx) error { return nil }, kinds...)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ const (
 
 	connectionWindow  = 4 << 20 // memory is bounded by the streams' windows, not by this
 	readBuffer        = 4 << 10 // thousands of engines are connected, and mostly silent; longer messages are read past it
-	streamWorkers     = 512     // a call that finds no free one gets a goroutine whose stack must grow
+	streamWorkers     = 4       // they take turns, so with many of them each call gets a cold stack that has been shrunk
 	maxStreams        = 1000
 	connectionTimeout = 10 * time.Second
 )

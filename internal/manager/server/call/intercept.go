@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"strconv"
+	"sync"
 	"time"
 	"unicode/utf8"
 
@@ -22,7 +23,10 @@ import (
 	"holdfast/manager/state"
 )
 
-const maxMessageText = 1 << 10 // of the holdfast-message header
+const (
+	maxMessageText = 1 << 10 // of the holdfast-message header
+	maxKeptBuffer  = 256 << 10
+)
 
 // Forwarder passes a call on to the leader. caller holds the headers that say who made the call.
 type Forwarder interface {
@@ -65,6 +69,7 @@ type Interceptor struct {
 	Audit func(Event)
 
 	connections connections
+	buffers     sync.Pool // of *[]byte, for encoded requests
 }
 
 // Event is a call for the audit log.
@@ -368,26 +373,46 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 		e.Request = r.ID
 	}
 
-	m, ok := request.(interface{ Marshal() ([]byte, error) })
+	if r.Digest, err = i.inspect(e, request, r.Check == nil); err != nil {
+		return nil, err
+	}
+	return state.WithRequest(ctx, r), nil
+}
+
+// inspect does what needs the encoded request. It returns the digest, or nil for a request without an ID.
+func (i *Interceptor) inspect(e *Event, request any, isAdmin bool) (digest []byte, err error) {
+	m, ok := request.(interface {
+		Size() int
+		MarshalToSizedBuffer(buffer []byte) (int, error)
+	})
 	if !ok {
 		return nil, fmt.Errorf("request of type %T cannot be encoded, so a retry of it cannot be recognized", request)
 	}
-	data, err := m.Marshal()
-	if err != nil {
+
+	buffer, _ := i.buffers.Get().(*[]byte)
+	size := m.Size()
+	if buffer == nil || len(*buffer) < size {
+		buffer = new(make([]byte, size))
+	}
+	if size <= maxKeptBuffer {
+		defer i.buffers.Put(buffer)
+	}
+	data := (*buffer)[:size]
+	if _, err := m.MarshalToSizedBuffer(data); err != nil {
 		return nil, fmt.Errorf("encode request: %w", err)
 	}
 
 	// An admin may write back what a viewer has read. A scope can change none of these values, and its own refusal says more. Searching
 	// the bytes first spares all other writes the slower check.
-	if r.Check == nil && bytes.Contains(data, []byte(hidden.Mark)) {
+	if isAdmin && bytes.Contains(data, []byte(hidden.Mark)) {
 		if err := hidden.Check(request); err != nil {
 			return nil, err
 		}
 	}
-	if r.ID != "" {
-		r.Digest = digestOf(e, data)
+	if e.Request == "" {
+		return nil, nil
 	}
-	return state.WithRequest(ctx, r), nil
+	return digestOf(e, data), nil
 }
 
 // digestOf returns the digest by which the store recognizes the retry of an encoded request.
