@@ -21,9 +21,10 @@ type Filter struct {
 	By    store.By // the part that indexes can answer
 	Keep  func(state.Object) bool
 
-	resourceKind string          // of all objects that By selects, or ""
-	names        store.NameRange // selects the same objects as By, if its Kind is set
-	shortcuts    shortcuts       // zero unless the filter is from Prepare
+	resourceKind string            // of all objects that By selects, or ""
+	names        store.NameRange   // selects the same objects as By, if its Kind is set
+	ranges       []store.NameRange // do that together, if there are any; they are in order, and do not overlap
+	shortcuts    shortcuts         // zero unless the filter is from Prepare
 }
 
 // Select returns the filter for a selector. It fails with errkind.Invalid if the kind does not have a field that the
@@ -69,6 +70,9 @@ func Prepare(t *store.AnyTable, path string, s *holdfast.Selector) (Filter, erro
 	if byPrefixOnly := len(all) == len(s.NamePrefixes) && len(all) <= 1; byPrefixOnly && w.resourceKind != "" && len(w.by) == 1 {
 		f.names = store.NameRange{Kind: w.resourceKind, Prefix: strings.Join(s.NamePrefixes, "")}
 	}
+	if len(s.NamePrefixes) > 1 && len(all) == 1 && w.resourceKind != "" && len(w.by) == 1 {
+		f.ranges = rangesOf(w.resourceKind, s.NamePrefixes)
+	}
 	all = append(all, w.by...)
 	if len(all) == 1 {
 		f.By = all[0]
@@ -100,7 +104,7 @@ func (f Filter) AndBy(by store.By) Filter {
 	if !f.By.All() {
 		by = store.And(f.By, by)
 	}
-	f.By, f.names = by, store.NameRange{}
+	f.By, f.names, f.ranges = by, store.NameRange{}, nil
 	return f
 }
 

@@ -2,6 +2,7 @@ package query
 
 import (
 	"iter"
+	"slices"
 	"strings"
 
 	"holdfast/api/holdfast"
@@ -81,6 +82,10 @@ func (l *List) encodedItems(tx store.ReadTx) (_ iter.Seq[item], ok bool) {
 //
 // ok is false if the list needs a scan. That is so for other orders and other objects, and if Keep must be applied to count the resources.
 func (l List) Front(tx store.ReadTx, limit int, skipsCount bool) (page []store.Encoded, total uint64, ok bool) {
+	if len(l.ranges) > 0 {
+		return l.frontOfRanges(tx, limit, skipsCount)
+	}
+
 	isCountable := skipsCount || l.Keep == nil
 	if !l.isOfOneKind() || l.Sort != holdfast.Sort_SORT_NAME || limit <= 0 || !isCountable || l.isFasterByLabel(tx, limit) {
 		return nil, 0, false
@@ -116,6 +121,51 @@ func (l List) Front(tx store.ReadTx, limit int, skipsCount bool) (page []store.E
 
 	if hasMore := total > uint64(len(page)); hasMore && !skipsCount {
 		total = uint64(names.Count(tx)) //nolint:gosec // a count
+	}
+	return page, total, true
+}
+
+// maxRanges limits the prefixes that Front seeks one by one. In a past revision, each of them goes through the changes since.
+const maxRanges = 32
+
+// rangesOf returns Filter.ranges for some prefixes, or nil if they are too many.
+func rangesOf(kind string, prefixes []string) (ranges []store.NameRange) {
+	if len(prefixes) > maxRanges {
+		return nil
+	}
+
+	lower := make([]string, len(prefixes))
+	for i, prefix := range prefixes {
+		lower[i] = strings.ToLower(prefix)
+	}
+	slices.Sort(lower)
+	for _, prefix := range lower {
+		if isNew := len(ranges) == 0 || !strings.HasPrefix(prefix, ranges[len(ranges)-1].Prefix); isNew {
+			ranges = append(ranges, store.NameRange{Kind: kind, Prefix: prefix})
+		}
+	}
+	return ranges
+}
+
+// frontOfRanges is Front for several prefixes.
+func (l List) frontOfRanges(tx store.ReadTx, limit int, skipsCount bool) (page []store.Encoded, total uint64, ok bool) {
+	inOrder := slices.All(l.ranges)
+	if l.Descending {
+		inOrder = slices.Backward(l.ranges)
+	}
+
+	for _, names := range inOrder {
+		part := l
+		part.names, part.ranges = names, nil
+		found, n, ok := part.Front(tx, limit, skipsCount)
+		if !ok {
+			return nil, 0, false
+		}
+
+		page, total = append(page, found[:min(len(found), limit-len(page))]...), total+n
+		if hasMore := total > uint64(len(page)); hasMore && skipsCount {
+			break
+		}
 	}
 	return page, total, true
 }
