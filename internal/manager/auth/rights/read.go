@@ -1,11 +1,14 @@
 package rights
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/internal/manager/server/query"
+	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/scope"
 	"holdfast/manager/state"
 	"holdfast/manager/state/store"
@@ -113,19 +116,59 @@ func (r *Rights) Select(t *store.AnyTable, path string, s *holdfast.Selector) (q
 		return f, err
 	}
 
-	if kind := f.ResourceKind(); kind != "" { // where possible, an index does the work
-		switch prefixes := r.prefixes(kind, false); {
-		case len(prefixes) == 0:
-			return f, r.lacks("read the kind %.100s", kind)
-		case slices.Contains(prefixes, ""):
-			return f, nil
-		case len(s.NamePrefixes) == 0:
-			narrowed := *s
-			narrowed.NamePrefixes = prefixes
-			return query.Prepare(t, path, &narrowed)
+	if t != store.Resources.AnyTable {
+		return f.And(r.Sees), nil
+	}
+
+	// Indexes do the work, so that a list does not read the resources of others.
+	kind := f.ResourceKind()
+	if kind == "" {
+		return f.AndBy(r.candidates()).And(r.Sees), nil
+	}
+	own := r.prefixes(kind, false)
+	switch {
+	case len(own) == 0:
+		return f, r.lacks("read the kind %.100s", kind)
+	case slices.Contains(own, ""):
+		return f, nil
+	}
+
+	narrowed := *s
+	narrowed.NamePrefixes = commonPrefixes(own, s.NamePrefixes)
+	if len(narrowed.NamePrefixes) == 0 { // that would select all names
+		return f.And(r.Sees), nil
+	}
+	return query.Prepare(t, path, &narrowed)
+}
+
+// candidates selects the resources that the caller may read, and those of other kinds whose names begin in the same way.
+func (r *Rights) candidates() store.By {
+	return query.Any(r.kinds, func(k api.KindRight) store.By {
+		if k.NamePrefix == "" {
+			return store.ByField(kinds.FieldResourceKind, k.Kind)
+		}
+		return store.ByNamePrefix(k.NamePrefix)
+	})
+}
+
+// commonPrefixes returns the prefixes of the names that have one of own, which are in lower case, and one of asked, if there are any.
+func commonPrefixes(own, asked []string) []string {
+	if len(asked) == 0 {
+		return own
+	}
+
+	both := map[string]bool{}
+	for _, prefix := range asked {
+		prefix = strings.ToLower(prefix)
+		for _, allowed := range own {
+			if strings.HasPrefix(prefix, allowed) {
+				both[prefix] = true
+			} else if strings.HasPrefix(allowed, prefix) {
+				both[allowed] = true
+			}
 		}
 	}
-	return f.And(r.Sees), nil
+	return slices.Sorted(maps.Keys(both))
 }
 
 // CheckLogs refuses logs other than those of the caller's stacks, unless it is allowed all. The services and tasks of the selector must
