@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -140,7 +139,7 @@ func (o *operation) askVolumes(ctx context.Context, l *listing) ([]engineVolume,
 		err = h.ask(ctx, http.MethodGet, "/volumes", nil, &answer)
 	}
 
-	isAnonymous := regexp.MustCompile(`^[0-9a-f]{64}$`).MatchString
+	isAnonymous := func(name string) bool { return len(name) == 64 && strings.Trim(name, "0123456789abcdef") == "" }
 	return slices.DeleteFunc(answer.Volumes, func(v engineVolume) bool { return !v.isLocal() || isAnonymous(v.Name) }), err
 }
 

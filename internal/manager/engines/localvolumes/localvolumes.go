@@ -18,7 +18,7 @@ package localvolumes
 import (
 	"context"
 	"fmt"
-	"regexp"
+	"strings"
 
 	"google.golang.org/grpc/metadata"
 
@@ -126,7 +126,9 @@ func (o *operation) report(r *holdfast.VolumeResult) error {
 
 // checkName fails unless an engine would accept the name of a volume. It becomes part of a URL, and must be no template.
 func checkName(name string) error {
-	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]{1,254}$`).MatchString(name) {
+	const lettersAndDigits = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+	hasValidLength := len(name) >= 2 && len(name) <= 255
+	if !hasValidLength || !strings.Contains(lettersAndDigits, name[:1]) || strings.Trim(name, lettersAndDigits+"_.-") != "" {
 		return errkind.New(errkind.Invalid, "the name must have 2 to 255 letters, digits or characters of _.-, and begin with a letter or digit")
 	}
 	return nil

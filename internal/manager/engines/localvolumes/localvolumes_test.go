@@ -109,6 +109,7 @@ func TestHoldOutlastsOnlyAnElection(t *testing.T) {
 func TestNames(t *testing.T) {
 	for name, isValid := range map[string]bool{
 		"shop_data": true, "a.b-c": true, "": false, "a": false, "../containers": false, "a/b": false, "{{.Node.ID}}": false, "-a": false,
+		"a1": true, "a\n": false, "aé": false, "éa": false, strings.Repeat("a", 255): true, strings.Repeat("a", 256): false,
 	} {
 		if err := checkName(name); (err == nil) != isValid {
 			t.Errorf("%q: %v", name, err)
