@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/model/orchestration/servicelabel"
 	"holdfast/internal/model/orchestration/task"
+	"holdfast/manager/state"
 	"holdfast/manager/state/store"
 )
 
@@ -169,4 +170,12 @@ func Lacks(tx store.ReadTx, s *api.Service, t *api.Task, nodeID string) bool {
 }
 
 // IsFull reports whether the cluster may get no further records.
-func IsFull(tx store.ReadTx) bool { return store.LocalVolumes.Count(tx, "") >= MaxRecords }
+func IsFull(tx store.ReadTx) bool {
+	return store.LocalVolumes.Tally(tx, oneClass{})[oneClass{}] >= MaxRecords
+}
+
+// oneClass lets a tally count all records. IsFull is asked for each task and each volume, so it must not go through the table.
+type oneClass struct{}
+
+// Class implements store.Classifier.
+func (oneClass) Class(state.Object) any { return oneClass{} }

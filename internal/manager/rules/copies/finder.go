@@ -2,7 +2,9 @@ package copies
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"sync"
 
 	"holdfast/api"
 	"holdfast/internal/model/kinds"
@@ -19,11 +21,15 @@ type Finder struct {
 	nodes   func(id string) *api.Node
 	records map[string][]*api.LocalVolume // by name
 	homes   map[string]map[uint64]string  // the IDs of the nodes, by service and slot
+	noted   map[string]map[uint64]string  // the same, for the choices that are not stored yet
 }
 
 // NewFinder returns a finder for a view. nodes returns the node with an ID, or nil.
 func NewFinder(tx store.ReadTx, nodes func(id string) *api.Node) *Finder {
-	return &Finder{tx: tx, nodes: nodes, records: map[string][]*api.LocalVolume{}, homes: map[string]map[uint64]string{}}
+	return &Finder{
+		tx: tx, nodes: nodes, records: map[string][]*api.LocalVolume{},
+		homes: map[string]map[uint64]string{}, noted: map[string]map[uint64]string{},
+	}
 }
 
 // Found says where a task has to go. With neither Home nor Doubts, it starts anywhere but on the nodes in Avoid.
@@ -89,9 +95,16 @@ func (f *Finder) Unfinished(s *api.Service, t *api.Task, nodeID string) string {
 
 // Note counts a node as the home of a task's slot, and as having its volumes.
 func (f *Finder) Note(s *api.Service, t *api.Task, home *api.SlotHome) {
-	if known := f.homes[s.ID]; known != nil || t.SlotState.GetHome() != home.NodeID {
-		f.homesOf(s)[t.Slot] = home.NodeID
+	// Most slots never ask for the homes of the others, so the tasks of the service are not read here.
+	switch {
+	case f.homes[s.ID] != nil:
+		f.homes[s.ID][t.Slot] = home.NodeID
+	case f.noted[s.ID] != nil:
+		f.noted[s.ID][t.Slot] = home.NodeID
+	case t.SlotState.GetHome() != home.NodeID:
+		f.noted[s.ID] = map[uint64]string{t.Slot: home.NodeID}
 	}
+
 	if !AreRecorded(f.tx) || servicelabel.IsEphemeral(f.nodes(home.NodeID)) {
 		return
 	}
@@ -122,6 +135,7 @@ func (f *Finder) homesOf(s *api.Service) map[uint64]string {
 		for _, home := range localdata.Homes(s, tasks) {
 			f.homes[s.ID][home.Slot] = home.NodeID
 		}
+		maps.Copy(f.homes[s.ID], f.noted[s.ID])
 	}
 	return f.homes[s.ID]
 }
@@ -235,10 +249,10 @@ func (q search) chooseForOneOfMany(candidates []*api.LocalVolume) []*api.LocalVo
 		return []*api.LocalVolume{slices.MaxFunc(own, byAge)}
 	}
 
-	taken := q.homesOfOthers()
+	taken := sync.OnceValue(q.homesOfOthers) // it reads all tasks of the service
 	free := slices.DeleteFunc(candidates, func(v *api.LocalVolume) bool {
 		isPerSlot := slices.ContainsFunc(q.uses, func(u Use) bool { return u.Name == v.Annotations.Name && u.IsPerSlot })
-		return (taken[v.NodeID] && !isPerSlot) || slices.ContainsFunc(v.Writers, q.isOtherSlot) || !q.allows(homeAt(v))
+		return slices.ContainsFunc(v.Writers, q.isOtherSlot) || (!isPerSlot && taken()[v.NodeID]) || !q.allows(homeAt(v))
 	})
 	if len(free) == 0 {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/servicelabel"
 	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/wire/protofield"
 	"holdfast/manager/state/store"
 )
 
@@ -93,18 +94,54 @@ func (g *Guard) suspects(t *api.Task, m *api.Mount) []*api.Task {
 	case wantsHold:
 		return g.running(store.All())
 	case task.IsLocalVolume(m):
-		return slices.Concat(g.admitted, g.ownersIn(t.NodeID, store.ByNodeID(t.NodeID)))
+		return slices.Concat(g.admitted, g.ownersOn(t.NodeID))
 	}
 	// Only a one-off command holds such a mount, and the indexes find those without reading the tasks of every node.
-	ofJobs := store.Or(store.ByDesiredState(api.TaskState_COMPLETE), store.ByDesiredState(api.TaskState_REMOVE))
-	return slices.Concat(g.admitted, g.ownersIn("", ofJobs))
+	if _, isKnown := g.owners[""]; !isKnown {
+		ofJobs := store.Or(store.ByDesiredState(api.TaskState_COMPLETE), store.ByDesiredState(api.TaskState_REMOVE))
+		g.owners[""] = slices.DeleteFunc(g.running(ofJobs), g.ownsNothing)
+	}
+	return slices.Concat(g.admitted, g.owners[""])
 }
 
-func (g *Guard) ownersIn(key string, by store.By) []*api.Task {
-	if _, isKnown := g.owners[key]; !isKnown {
-		g.owners[key] = slices.DeleteFunc(g.running(by), func(t *api.Task) bool { return !servicelabel.Holds(t) && !g.isRemoved(t) })
+func (g *Guard) ownsNothing(t *api.Task) bool { return !servicelabel.Holds(t) && !g.isRemoved(t) }
+
+// ownersOn returns the tasks on a node that may have something to themselves. Each transaction of the scheduler asks this for most nodes,
+// under the write lock, so the other tasks are not decoded.
+func (g *Guard) ownersOn(nodeID string) (owners []*api.Task) {
+	if known, isKnown := g.owners[nodeID]; isKnown {
+		return known
 	}
-	return g.owners[key]
+
+	ids, err := store.Tasks.Versions(g.tx, store.ByNodeID(nodeID))
+	if err != nil { // impossible: tasks have this index
+		panic(fmt.Sprintf("copies: %v", err))
+	}
+	for id := range ids {
+		if !g.isOfPlainService(store.Tasks.Encode(g.tx, id)) {
+			if t := store.Tasks.Get(g.tx, id); mayRunWithMounts(t) && !g.ownsNothing(t) {
+				owners = append(owners, t)
+			}
+		}
+	}
+
+	slices.SortFunc(owners, func(a, b *api.Task) int { return strings.Compare(a.ID, b.ID) })
+	g.owners[nodeID] = owners
+	return owners
+}
+
+// isOfPlainService reports whether an encoded task belongs to a service that exists, and is no job. Such a task owns nothing.
+func (g *Guard) isOfPlainService(data []byte) (exists bool) {
+	const serviceID, jobIteration = 4, 16 // fields of api.Task
+	for f, err := range protofield.All(data) {
+		if err != nil || f.Number == jobIteration {
+			return false
+		}
+		if f.Number == serviceID {
+			exists = store.Services.Version(g.tx, string(f.Bytes)) != 0
+		}
+	}
+	return exists
 }
 
 // running returns the tasks with mounts that may have a running container.
@@ -114,11 +151,15 @@ func (g *Guard) running(by store.By) (found []*api.Task) {
 		panic(fmt.Sprintf("copies: %v", err))
 	}
 	for t := range tasks {
-		if task.OnNode(t) && !task.Held(t) && !t.SlotState.GetWithdrawn() && len(t.Spec.GetContainer().GetMounts()) > 0 {
+		if mayRunWithMounts(t) {
 			found = append(found, t)
 		}
 	}
 	return found
+}
+
+func mayRunWithMounts(t *api.Task) bool {
+	return task.OnNode(t) && !task.Held(t) && !t.SlotState.GetWithdrawn() && len(t.Spec.GetContainer().GetMounts()) > 0
 }
 
 func (g *Guard) isRemoved(t *api.Task) bool {
