@@ -72,7 +72,7 @@ func (p *Pool) assignHere(l launch) (*dispatcher.Guest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.program, err = p.cfg.Program(architecture); err != nil {
+	if l.program, err = p.program(architecture); err != nil {
 		return nil, err
 	}
 	l.root = store.Clusters.Get(p.cfg.Root(), p.cfg.ClusterID).GetRootCA().CACert

@@ -60,11 +60,13 @@ type Pool struct {
 	mu     sync.Mutex
 	relays map[string]*Relay // by node ID
 	images map[string]string // by node ID: the ID of an image that an earlier relay has found there
+
+	programs map[string]func() ([]byte, error) // by architecture; see program
 }
 
 // NewPool returns a pool without relays. It needs no Close, because each relay ends with the session of its engine.
 func NewPool(cfg Config) *Pool {
-	return &Pool{cfg: cfg, relays: map[string]*Relay{}, images: map[string]string{}}
+	return &Pool{cfg: cfg, relays: map[string]*Relay{}, images: map[string]string{}, programs: map[string]func() ([]byte, error){}}
 }
 
 // Acquire returns the relay on a task's node, and starts one if necessary. The relay stays until release is called. If the start
@@ -214,6 +216,25 @@ func resolve(ctx context.Context, addr string) ([]string, error) {
 		ips[i] = net.JoinHostPort(ip, port)
 	}
 	return ips, nil
+}
+
+// program returns the relay's program, which must not be changed. It has megabytes, and is slow to unpack, so the relays that start at about
+// the same time share it.
+func (p *Pool) program(architecture string) ([]byte, error) {
+	p.mu.Lock()
+	load := p.programs[architecture]
+	if load == nil {
+		load = sync.OnceValues(func() ([]byte, error) { return p.cfg.Program(architecture) })
+		p.programs[architecture] = load
+		time.AfterFunc(idleTime, func() {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			delete(p.programs, architecture)
+		})
+	}
+	p.mu.Unlock()
+
+	return load()
 }
 
 func (p *Pool) takeImage(node string) string {

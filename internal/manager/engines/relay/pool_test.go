@@ -272,3 +272,25 @@ func TestRelaysAreBounded(t *testing.T) {
 		}
 	})
 }
+
+func TestProgramIsSharedForAWhile(t *testing.T) {
+	run(t, func(f *fixture) {
+		loads := 0
+		f.cfg.Program = func(architecture string) ([]byte, error) {
+			loads++
+			return []byte(architecture), nil
+		}
+
+		for _, want := range []int{2, 4} {
+			for _, architecture := range []string{"amd64", "arm64", "amd64"} {
+				if got, err := f.program(architecture); err != nil || string(got) != architecture {
+					f.t.Errorf("%s: got %q, %v", architecture, got, err)
+				}
+			}
+			if loads != want {
+				f.t.Errorf("the programs were loaded %d times, want %d", loads, want)
+			}
+			time.Sleep(2 * idleTime)
+		}
+	})
+}
