@@ -3,17 +3,23 @@ package workers
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/gogo/protobuf/types"
+	"google.golang.org/grpc"
 
 	"holdfast/api"
 )
 
 // follow does what the manager assigns.
 func (w *Worker) follow(ctx context.Context, client api.DispatcherClient, session string) error {
-	stream, err := client.Assignments(ctx, &api.AssignmentsRequest{SessionID: session})
+	var options []grpc.CallOption
+	if w.Socket != "" { // a relay's program exceeds the default
+		options = append(options, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	}
+	stream, err := client.Assignments(ctx, &api.AssignmentsRequest{SessionID: session}, options...)
 	if err != nil {
 		return err
 	}
@@ -38,6 +44,9 @@ func (w *Worker) apply(m *api.AssignmentsMessage) error {
 	defer w.mu.Unlock()
 	named := map[string]bool{}
 	for _, c := range m.Changes {
+		if s := c.Assignment.GetSecret(); s != nil {
+			w.secrets[s.ID] = s.Spec.Data
+		}
 		t := c.Assignment.GetTask()
 		if t == nil {
 			continue
@@ -50,6 +59,9 @@ func (w *Worker) apply(m *api.AssignmentsMessage) error {
 		if w.containers[t.ID] == nil {
 			made := &container{state: api.TaskState_ASSIGNED, fails: strings.HasPrefix(t.Spec.GetContainer().GetImage(), "fails")}
 			for _, a := range t.Networks {
+				if a.Network.GetDriverState().GetName() == "host" { // an engine finds it by its name
+					continue
+				}
 				if between, err := overlay(a); err != nil {
 					return err
 				} else if between {
@@ -57,6 +69,7 @@ func (w *Worker) apply(m *api.AssignmentsMessage) error {
 				}
 			}
 			w.containers[t.ID] = made
+			made.isRelay = w.startRelay(t)
 		}
 		w.containers[t.ID].desired = t.DesiredState
 	}

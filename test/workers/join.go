@@ -26,7 +26,7 @@ const (
 
 // Join lets a new engine join the cluster of a manager. The engine connects from an IP address of its own.
 func Join(ctx context.Context, addr, token, from string) (*Worker, error) {
-	w := &Worker{from: from, managers: managers{addr: 0}, alpn: true, containers: map[string]*container{}}
+	w := &Worker{from: from, managers: managers{addr: 0}, alpn: true, containers: map[string]*container{}, secrets: map[string][]byte{}}
 	conn, err := w.dial(addr, &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // the token has the root's digest
 	if err != nil {
 		return nil, err

@@ -24,6 +24,8 @@ type Worker struct {
 	ID string
 	// Hostname may be set before Run. The default is the engine's IP address.
 	Hostname string
+	// Socket may be set before Run. It is the path of a socket that plays the engine's API, to which the engine then connects relays.
+	Socket string
 
 	from  string
 	roots *x509.CertPool
@@ -34,6 +36,7 @@ type Worker struct {
 	managers    managers
 	last        string                // the ID of the last session; an engine that has just started has none
 	containers  map[string]*container // by task
+	secrets     map[string][]byte     // the data, by ID
 	attached    map[string]bool       // networks in which the engine has an address
 	reports     []*api.UpdateTaskStatusRequest_TaskStatusUpdate
 	wake        chan struct{} // has a value if there are reports
@@ -45,16 +48,17 @@ type Worker struct {
 
 type container struct {
 	state, desired api.TaskState
-	fails          bool     // instead of running
+	fails          bool // instead of running
+	isRelay        bool
 	networks       []string // in which the engine needs an address of its own before it can create the container
 }
 
-// Containers returns the number of containers that have a state.
+// Containers returns the number of containers that have a state, without relays.
 func (w *Worker) Containers(state api.TaskState) (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.containers {
-		if c.state == state {
+		if c.state == state && !c.isRelay {
 			n++
 		}
 	}

@@ -21,6 +21,7 @@ type fleet struct {
 	t       testing.TB
 	workers []*workers.Worker
 	stops   []context.CancelFunc // of each worker
+	socket  string               // see workers.Worker.Socket
 }
 
 func newFleet(t *testing.T, managers, n int) *fleet {
@@ -60,7 +61,7 @@ func (f *fleet) join(n int) {
 				return err
 			}
 			own, stop := context.WithCancel(ctx)
-			f.stops[i] = stop
+			f.stops[i], f.workers[i].Socket = stop, f.socket
 			running.Go(func() error { return f.workers[i].Run(own) })
 			return nil
 		})
