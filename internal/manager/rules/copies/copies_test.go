@@ -1,11 +1,13 @@
 package copies
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/internal/model/orchestration/servicelabel"
 	"holdfast/manager/state/store"
 	"holdfast/manager/state/store/storetest"
@@ -75,7 +77,8 @@ func TestRivalsOnANode(t *testing.T) {
 		container := &api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}}
 		spec := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: container}}
 		check := func(tx store.ReadTx) {
-			if why := NewGuard(tx).Rival(&api.Task{ID: "new", NodeID: "n", Spec: spec}); (why == "") != (c.want == "") || !strings.Contains(why, c.want) {
+			why := NewGuard(tx).Rival(&api.Task{ID: "new", NodeID: "n", Spec: spec})
+			if (why == "") != (c.want == "") || !strings.Contains(why, c.want) {
 				t.Errorf("%s: got %q, want %q", name, why, c.want)
 			}
 		}
@@ -91,5 +94,38 @@ func TestRivalsOnANode(t *testing.T) {
 			return err
 		})
 		check(s.Root())
+	}
+}
+
+func TestOnlyUnusedRecordsAreForgotten(t *testing.T) {
+	for _, c := range []struct {
+		volume, home, node string
+		stays              bool
+	}{
+		{volume: "data-1", home: "a", node: "a", stays: true},
+		{volume: "data-1", home: "a", node: "b"},
+		{volume: "data-2", home: "a", node: "a"},
+		{volume: "data-1", node: "b", stays: true}, // a slot without a home may choose it
+	} {
+		mounts := []*api.Mount{{Type: api.Mount_VOLUME, Source: "data-{{.Task.Slot}}", Target: "/data"}}
+		service := &api.Service{Homes: []*api.SlotHome{{Slot: 1, NodeID: c.home}}, Spec: api.ServiceSpec{
+			Annotations: api.Annotations{Name: "db"},
+			Task:        api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Mounts: mounts}}},
+			Mode:        &api.ServiceSpec_Replicated{Replicated: &api.ReplicatedService{Replicas: 1}},
+		}}
+
+		s := newStore(t)
+		write(t, s, func(tx *store.Tx) error {
+			_, noService := store.Services.Create(tx, service)
+			_, noNode := store.Nodes.Create(tx, &api.Node{ID: c.node})
+			return errors.Join(noService, noNode, Edit(tx, &api.SlotHome{NodeID: c.node}, c.volume, func(*api.LocalVolume) {}))
+		})
+		write(t, s, func(tx *store.Tx) error {
+			volumes := []holdfast.NodeVolume{{NodeID: c.node, Name: c.volume}}
+			return Apply(tx, &holdfast.CopiesChange{Step: holdfast.CopiesChange_NOT_FOUND, Volumes: volumes, AsOf: s.Root().Revision()})
+		})
+		if stays := Get(s.Root(), c.node, c.volume) != nil; stays != c.stays {
+			t.Errorf("%+v: stays is %v", c, stays)
+		}
 	}
 }

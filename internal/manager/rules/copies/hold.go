@@ -57,7 +57,7 @@ func Apply(tx *store.Tx, c *holdfast.CopiesChange) error {
 		return clusterformat.Refusal("copies of local volumes", clusterformat.LocalVolumes, store.FormatOf(tx))
 	}
 
-	s := step{CopiesChange: c, tx: tx, guard: NewGuard(tx), users: NewUsers(tx)}
+	s := step{CopiesChange: c, tx: tx, guard: NewGuard(tx), users: newUsersOf(tx, c.Volumes)}
 	do := map[holdfast.CopiesChange_Step]func(*api.Node, string) error{
 		holdfast.CopiesChange_HOLD: s.hold, holdfast.CopiesChange_STOP: s.hold, holdfast.CopiesChange_FILL: s.fill,
 		holdfast.CopiesChange_RENEW: s.renew, holdfast.CopiesChange_RELEASE: s.release,

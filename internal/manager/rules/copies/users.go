@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"holdfast/api"
+	"holdfast/api/holdfast"
 	"holdfast/internal/manager/rules/validate"
 	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/model/orchestration/progress"
@@ -18,6 +19,7 @@ import (
 type Users struct {
 	tx    store.ReadTx
 	slots func() map[copyKey][]string
+	only  map[string]bool // the IDs of the nodes that it can be asked about, or nil for all
 }
 
 // copyKey is a volume on a node. Without a node, it stands for whichever copy a slot without a home would choose.
@@ -27,6 +29,16 @@ type copyKey struct{ nodeID, name string }
 func NewUsers(tx store.ReadTx) *Users {
 	u := &Users{tx: tx}
 	u.slots = sync.OnceValue(u.read)
+	return u
+}
+
+// newUsersOf is NewUsers for the nodes of some volumes. Under the write lock, it is too slow to expand the templates of all other nodes.
+func newUsersOf(tx store.ReadTx, volumes []holdfast.NodeVolume) *Users {
+	u := NewUsers(tx)
+	u.only = map[string]bool{"": true} // see copyKey
+	for _, v := range volumes {
+		u.only[v.NodeID] = true
+	}
 	return u
 }
 
@@ -48,6 +60,9 @@ func (u *Users) Of(nodeID, name string) []string {
 func (u *Users) read() map[copyKey][]string {
 	found := map[copyKey][]string{}
 	add := func(nodeID string, t *api.Task) {
+		if u.only != nil && !u.only[nodeID] {
+			return
+		}
 		for _, m := range t.Spec.GetContainer().GetMounts() {
 			if m.GetType() == api.Mount_VOLUME && m.Source != "" {
 				key := copyKey{nodeID, validate.SourceIn(m, t, store.Nodes.Get(u.tx, nodeID))}
