@@ -218,8 +218,8 @@ func resolve(ctx context.Context, addr string) ([]string, error) {
 	return ips, nil
 }
 
-// program returns the relay's program, which must not be changed. It has megabytes, and is slow to unpack, so the relays that start at about
-// the same time share it.
+// program returns the relay's program, which must not be changed. It has megabytes, and is slow to unpack, so the relays that start at
+// about the same time share it.
 func (p *Pool) program(architecture string) ([]byte, error) {
 	p.mu.Lock()
 	load := p.programs[architecture]

@@ -63,14 +63,16 @@ func TestIsFullFollowsTheRecords(t *testing.T) {
 
 // A guard must find the same rivals among uncommitted tasks as among stored ones.
 func TestRivalsOnANode(t *testing.T) {
+	service := &api.Service{ID: "s", Spec: api.ServiceSpec{Annotations: api.Annotations{Name: "s"}}}
+	run := &api.Version{}
 	oneOff := api.Annotations{Labels: map[string]string{servicelabel.OneOff: "db"}}
 	for name, c := range map[string]struct {
 		other api.Task
 		want  string
 	}{
 		"a task of a service":         {api.Task{ServiceID: "s", NodeID: "n"}, ""},
-		"a task of a job":             {api.Task{ServiceID: "s", NodeID: "n", JobIteration: &api.Version{}}, ""},
-		"a one-off command":           {api.Task{ServiceID: "s", NodeID: "n", JobIteration: &api.Version{}, ServiceAnnotations: oneOff}, "one-off"},
+		"a task of a job":             {api.Task{ServiceID: "s", NodeID: "n", JobIteration: run}, ""},
+		"a one-off command":           {api.Task{ServiceID: "s", NodeID: "n", JobIteration: run, ServiceAnnotations: oneOff}, "one-off"},
 		"a task of a removed service": {api.Task{ServiceID: "gone", NodeID: "n"}, "removed service"},
 		"that on another node":        {api.Task{ServiceID: "gone", NodeID: "m"}, ""},
 	} {
@@ -85,7 +87,7 @@ func TestRivalsOnANode(t *testing.T) {
 
 		s := newStore(t)
 		write(t, s, func(tx *store.Tx) error {
-			if _, err := store.Services.Create(tx, &api.Service{ID: "s", Spec: api.ServiceSpec{Annotations: api.Annotations{Name: "s"}}}); err != nil {
+			if _, err := store.Services.Create(tx, service.Copy()); err != nil {
 				return err
 			}
 			c.other.Spec, c.other.DesiredState, c.other.Status.State = spec, api.TaskState_RUNNING, api.TaskState_RUNNING
