@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// maxTogetherBytes limits the writes that are sent together. A large write is sent alone.
+	// maxTogetherBytes limits the writes that are sent together. A large write is sent alone: it would save little, be copied twice more,
+	// and wait for the others.
 	maxTogetherBytes = 1 << 20
-	largeWrite       = 64 << 10
+	largeWrite       = 16 << 10
 )
 
 // writes sends the concurrent writes of one sender to an endpoint together.
