@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
@@ -15,9 +16,12 @@ const (
 	gcLoading = 20 // percent of the live data
 	largeHeap = 256 << 20
 
-	gcServing    = 50       // percent of the live data
-	leastGarbage = 32 << 20 // since a small heap would be collected all the time
-	gcMost       = 400
+	// A heap up to largeHeap is quickly collected, so it gets less room.
+	gcServing, gcServingLarge = 33, 50 // percent of the live data
+	gcMost                    = 400
+
+	// A small heap would be collected all the time. So it gets room for what the manager allocates in a second, within these bounds.
+	idleGarbage, busyGarbage = 8 << 20, 32 << 20
 )
 
 // Go keeps the memory of a burst of work for minutes. A manager that has come to rest returns it at once.
@@ -27,7 +31,7 @@ const (
 	burstBytes   = 64 << 20 // allocated since memory was last returned
 )
 
-// paceCollector adjusts the garbage collector to the size of the live data every second, until ctx ends.
+// paceCollector adjusts the garbage collector to the live data and the load every second, until ctx ends.
 func paceCollector(ctx context.Context, serving *atomic.Bool) {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	ticker := time.NewTicker(time.Second)
@@ -35,11 +39,13 @@ func paceCollector(ctx context.Context, serving *atomic.Bool) {
 	var work activity
 	for was := 0; ; {
 		metrics.Read(samples)
-		if now := gcPercent(samples[0].Value.Uint64(), serving.Load()); now != was {
+		live, allocated := samples[0].Value.Uint64(), samples[1].Value.Uint64()
+		if now := gcPercent(live, allocated-work.last, serving.Load()); now != was {
 			debug.SetGCPercent(now)
 			was = now
 		}
-		if work.cameToRest(samples[1].Value.Uint64()) {
+		if work.cameToRest(allocated) {
+			runtime.GC() // the buffers in pools survive one collection
 			debug.FreeOSMemory()
 		}
 		select {
@@ -50,12 +56,16 @@ func paceCollector(ctx context.Context, serving *atomic.Bool) {
 	}
 }
 
-// gcPercent returns the value of GOGC for a number of live bytes.
-func gcPercent(live uint64, serving bool) int {
-	if !serving && live <= largeHeap {
+// gcPercent returns the value of GOGC for a number of live bytes, and of bytes that were allocated in the last second.
+func gcPercent(live, perSecond uint64, serving bool) int {
+	switch {
+	case live > largeHeap:
+		return gcServingLarge
+	case !serving:
 		return gcLoading
 	}
-	return int(min(gcMost, max(gcServing, leastGarbage*100/max(live, 1)))) //nolint:gosec // small
+	garbage := min(max(perSecond, idleGarbage), busyGarbage)
+	return int(min(gcMost, max(gcServing, garbage*100/max(live, 1)))) //nolint:gosec // small
 }
 
 // activity follows how many bytes the process has allocated.

@@ -3,16 +3,21 @@ package main
 import "testing"
 
 func TestGCPercent(t *testing.T) {
-	for _, c := range []struct{ live, loading, serving int }{
-		{0, 20, 400},
-		{32 << 20, 20, 100},
-		{256 << 20, 20, 50},
-		{4 << 30, 50, 50},
+	for _, c := range []struct {
+		live, perSecond  uint64
+		loading, serving int
+	}{
+		{0, 0, 20, 400},
+		{16 << 20, 0, 20, 50},
+		{16 << 20, 12 << 20, 20, 75},
+		{32 << 20, 1 << 30, 20, 100},
+		{256 << 20, 1 << 30, 20, 33},
+		{4 << 30, 0, 50, 50},
 	} {
-		if got := gcPercent(uint64(c.live), false); got != c.loading {
+		if got := gcPercent(c.live, c.perSecond, false); got != c.loading {
 			t.Errorf("loading, %d MiB are live: %d %%, want %d %%", c.live>>20, got, c.loading)
 		}
-		if got := gcPercent(uint64(c.live), true); got != c.serving {
+		if got := gcPercent(c.live, c.perSecond, true); got != c.serving {
 			t.Errorf("serving, %d MiB are live: %d %%, want %d %%", c.live>>20, got, c.serving)
 		}
 	}
