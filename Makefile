@@ -265,7 +265,7 @@ bench-release: ## Compare the checkout with the last release, for about five min
 profile: build ## Measure the CPU profile again with which managerd is optimized, for about three minutes.
 	dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
 	$(GO) -C bench run . -managerd '$(CURDIR)/bin/managerd' -profiles "$$dir" -systems holdfast,controllers,grpc -rounds 2 -time 2s \
-		-clients 1,64 -works create,transaction,get,list,typed,put,typed-get,transfer; \
+		-clients 1,64 -works create,transaction,get,list,typed,put,typed-get,transfer,resources; \
 	$(GO) tool pprof -proto -output cmd/managerd/cpu.pgo "$$dir"/*.pprof
 
 .PHONY: bench-ui
