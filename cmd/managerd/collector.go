@@ -40,11 +40,12 @@ func paceCollector(ctx context.Context, serving *atomic.Bool) {
 	for was := 0; ; {
 		metrics.Read(samples)
 		live, allocated := samples[0].Value.Uint64(), samples[1].Value.Uint64()
-		if now := gcPercent(live, allocated-work.last, serving.Load()); now != was {
+		cameToRest := work.cameToRest(allocated)
+		if now := gcPercent(live, work.perSecond, serving.Load()); now != was {
 			debug.SetGCPercent(now)
 			was = now
 		}
-		if work.cameToRest(allocated) {
+		if cameToRest {
 			runtime.GC() // the buffers in pools survive one collection
 			debug.FreeOSMemory()
 		}
@@ -56,7 +57,7 @@ func paceCollector(ctx context.Context, serving *atomic.Bool) {
 	}
 }
 
-// gcPercent returns the value of GOGC for a number of live bytes, and of bytes that were allocated in the last second.
+// gcPercent returns the value of GOGC for a number of live bytes, and of bytes that are allocated in a second.
 func gcPercent(live, perSecond uint64, serving bool) int {
 	switch {
 	case live > largeHeap:
@@ -71,7 +72,8 @@ func gcPercent(live, perSecond uint64, serving bool) int {
 // activity follows how many bytes the process has allocated.
 type activity struct {
 	last, atRest uint64
-	quiet        int // seconds
+	quiet        int    // seconds
+	perSecond    uint64 // it falls slowly, so that a load with pauses counts as steady
 }
 
 // cameToRest is called each second. It reports, once, that a burst of work is over.
@@ -80,7 +82,7 @@ func (a *activity) cameToRest(allocated uint64) bool {
 	if allocated-a.last > quietBytes {
 		a.quiet = 0
 	}
-	a.last = allocated
+	a.last, a.perSecond = allocated, max(allocated-a.last, a.perSecond-a.perSecond/8)
 	if a.quiet < quietSeconds || allocated-a.atRest < burstBytes {
 		return false
 	}

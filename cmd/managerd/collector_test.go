@@ -36,3 +36,16 @@ func TestMemoryIsReturnedOnceAfterABurst(t *testing.T) {
 		t.Errorf("memory was returned at the seconds %v, want only at 11", at)
 	}
 }
+
+func TestAPauseDoesNotEndALoad(t *testing.T) {
+	var a activity
+	for second := range 60 {
+		a.cameToRest(100 << 20)
+		if isBusy := a.perSecond >= busyGarbage; second <= 5 && !isBusy {
+			t.Fatalf("after %d seconds, the load has fallen to %d bytes", second, a.perSecond)
+		}
+	}
+	if a.perSecond > idleGarbage {
+		t.Errorf("after a minute, the load still is %d bytes", a.perSecond)
+	}
+}
