@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/model/clusterstate"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/constraint"
+	"holdfast/internal/model/orchestration/localdata"
 	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/secretenv"
@@ -92,19 +93,20 @@ func warnings(tx store.ReadTx) []string {
 		spec := &s.Spec
 		hasSecretVariables := len(secretenv.Of(spec.Task.GetContainer())) > 0
 		for text, applies := range map[string]bool{
-			"its schedule is lost":                    spec.Schedule != nil,
-			"it has not run yet, and would run now":   servicespec.IsJob(spec) && len(s.JobRuns) == 0,
-			"it is stopped, and Docker starts it":     progress.IsStopped(s),
-			"its dependencies are lost":               len(spec.DependsOn) > 0,
-			"its slots no longer stay on their nodes": spec.Sticky,
-			"its node loss policy is lost":            spec.NodeLoss != nil,
-			"its tasks are no longer rebalanced":      spec.Rebalance,
-			"its deadlines are lost":                  spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
-			"its updates no longer have canaries":     spec.Update.GetCanary() > 0,
-			"its restart delay no longer grows":       spec.RestartMaxDelay != nil,
-			"Docker continues its update":             progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
+			"its schedule is lost":                  spec.Schedule != nil,
+			"it has not run yet, and would run now": servicespec.IsJob(spec) && len(s.JobRuns) == 0,
+			"it is stopped, and Docker starts it":   progress.IsStopped(s),
+			"its dependencies are lost":             len(spec.DependsOn) > 0,
+			"its node loss policy is lost":          spec.NodeLoss != nil,
+			"its tasks are no longer rebalanced":    spec.Rebalance,
+			"its deadlines are lost":                spec.StartDeadline != nil || spec.Update.GetProgressDeadline() != nil,
+			"its updates no longer have canaries":   spec.Update.GetCanary() > 0,
+			"its restart delay no longer grows":     spec.RestartMaxDelay != nil,
+			"Docker continues its update":           progress.IsUnfinished(s.UpdateStatus) && !progress.IsPaused(s.UpdateStatus),
 
 			"it has secrets as variables, so Docker can neither update it nor start new tasks until you remove those": hasSecretVariables,
+
+			"Docker may start a task on another node, without its data; pin it with a constraint": localdata.HasHomes(spec),
 
 			"its last run has failed, and Docker may run it again":   servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),

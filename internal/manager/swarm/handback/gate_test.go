@@ -119,3 +119,21 @@ func TestSecretVariablesMustBeAccepted(t *testing.T) {
 		t.Errorf("with acceptance: %v", err)
 	}
 }
+
+func TestThePlanNamesServicesWithLocalData(t *testing.T) {
+	s := unfinished(t)
+	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
+		c := &api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}}
+		_, err := store.Services.Create(tx, &api.Service{Spec: api.ServiceSpec{
+			Annotations: api.Annotations{Name: "db"}, Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: c}},
+		}})
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+
+	lines := slices.DeleteFunc(warnings(s.Store.Root()), func(line string) bool { return !strings.Contains(line, "without its data") })
+	if len(lines) != 1 || !strings.HasPrefix(lines[0], "service db: ") {
+		t.Errorf("the plan has %q", lines)
+	}
+}
