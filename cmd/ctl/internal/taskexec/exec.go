@@ -53,7 +53,7 @@ func (n noun) newExec() *cobra.Command {
 		Long: `Run a command in a task's container, on any node. ctl exits with the command's exit code.
 
 As with docker exec, the command keeps running if ctl is interrupted or loses its connection.`,
-		Example: fmt.Sprintf("  ctl %s exec -it %s -- sh\n  ctl %[1]s exec -i %[2]s -- psql <dump.sql", n.name, n.example),
+		Example: fmt.Sprintf("  ctl %s exec -it %s -- sh\n  ctl %[1]s exec %[2]s -- pg_dumpall >dump.sql", n.name, n.example),
 		Args:    usage.MinArgs(2),
 		RunE:    n.env.RunLong(o.run),
 	}

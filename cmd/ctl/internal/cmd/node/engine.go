@@ -195,8 +195,8 @@ func newLeaveEngine(env *command.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leave-engine [flags]",
 		Short: "Remove this machine's Docker Engine from the cluster",
-		Long: `Make this machine's Docker Engine leave the cluster, and remove its node. Its tasks stop immediately and are
-rescheduled on other nodes. To move them first, run "ctl node drain HOSTNAME".`,
+		Long: `Make this machine's Docker Engine leave the cluster, and remove its node. Its tasks stop immediately. They start
+on other nodes, unless they wait for their local volumes. To move them first, run "ctl node drain HOSTNAME".`,
 		Args: usage.NoArgs,
 		RunE: env.Run(func(ctx context.Context, c *client.Client, _ []string) error {
 			return runLeaveEngine(ctx, env, c, host)

@@ -26,8 +26,7 @@ Tasks move to the nodes where they would be scheduled now. Each service moves on
 its successor is prepared on another node. With --update-order start-first, it stops when its successor is running.
 If the successor fails before that point, the task stays where it is.
 
-If several tasks share their local volumes on one node, all but the first can move, and leave that data behind.
-Other services with local volumes, and services with --sticky, are not rebalanced.
+Services with local volumes that are no caches, and services with --sticky, are not rebalanced.
 
 To have the managers rebalance a service automatically, run "ctl service update --rebalance NAME".`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",
