@@ -10,7 +10,7 @@ import (
 
 // budget is the number of words that all written pages together may have. To make room, say each thing once. Do not compress a rule until
 // it is hard to read.
-const budget = 38_000
+const budget = 36_000
 
 func TestBudget(t *testing.T) {
 	all, total := pages(t), 0

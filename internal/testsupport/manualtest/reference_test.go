@@ -17,9 +17,9 @@ import (
 )
 
 func TestReference(t *testing.T) {
-	functions := template.FuncMap{"figures": measured, "packages": packageTable}
+	functions := template.FuncMap{"figures": measured, "behind": behind, "packages": packageTable}
 	maps.Copy(functions, constants{}.functions())
-	for _, name := range []string{"limits", "packages", "benchmarks"} {
+	for _, name := range []string{"limits", "packages", "benchmarks", "performance"} {
 		page, err := template.New(name + ".tmpl").Funcs(functions).ParseFiles(filepath.Join("testdata", name+".tmpl"))
 		if err != nil {
 			t.Fatal(err)

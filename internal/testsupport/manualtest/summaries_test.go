@@ -23,7 +23,7 @@ type summary struct {
 // part is the rows of a summary that come from one table.
 type part struct {
 	source  string
-	columns []int // of the source, which follow the label
+	columns []int // of the source, which follow the label; a cell with two figures fills two columns
 	rows    []quoted
 }
 
@@ -40,7 +40,10 @@ func summaries() []summary {
 			{"etcd", []int{2, 3}, []quoted{
 				{"linearizable reads per second, 64 goroutines | etcd", "typed get |"},
 				{"events per second, 1,000 watchers | etcd", "events |"},
+				{"puts per second, one client | etcd", "typed put | 1 |"},
+				{"objects per second, in transactions of 100 | etcd", "transaction of resources |"},
 			}},
+			{"etcd", []int{7}, []quoted{{"MiB of memory for 100,000 objects | etcd", "100,000 stored |"}}},
 			{"swarmkit", []int{2, 3}, []quoted{
 				{"creates per second, one client | SwarmKit's store", "create | 1 |"},
 				{"creates per second, 64 clients | SwarmKit's store", "create | 64 |"},
@@ -51,6 +54,7 @@ func summaries() []summary {
 				{"seconds to update six tasks | Swarm", "rolling update"},
 				{"seconds of downtime during a 5-second pull | Swarm", "time without a running task"},
 			}},
+			{"swarm-lists", []int{1, 2}, []quoted{{"seconds to list six tasks at an engine's socket | Swarm", "list a service's 6"}}},
 		}},
 	}
 }
@@ -97,13 +101,13 @@ func (p part) addTo(table *figures.Table) error {
 		if i < 0 {
 			return fmt.Errorf("bench/figures/%s.md has no row that begins with %q", p.source, q.begins)
 		}
-		cells, row := strings.Split(strings.Trim(lines[i], "| "), " | "), strings.Split(q.label, " | ")
+		cells, row := cellsOf(lines[i]), strings.Split(q.label, " | ")
 		for _, column := range p.columns {
 			figure, _, _ := strings.Cut(cells[column], " (") // without the range
 			if count, err := strconv.Atoi(figure); err == nil {
 				figure = figures.Grouped(count)
 			}
-			row = append(row, figure)
+			row = append(row, strings.Split(figure, ", ")...)
 		}
 		table.Add(row...)
 	}
