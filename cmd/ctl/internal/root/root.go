@@ -92,7 +92,9 @@ func nouns() map[string]func(*command.Env) *cobra.Command {
 
 	for _, k := range kinds.All() {
 		if all[k.Noun] == nil {
-			all[k.Noun] = func(env *command.Env) *cobra.Command { return usage.Group(k.Noun, usage.Summary(k), verbs.All(env, k)...) }
+			all[k.Noun] = func(env *command.Env) *cobra.Command {
+				return usage.Group(k.Noun, usage.Summary(k), verbs.All(env, k)...)
+			}
 		}
 	}
 	return all
