@@ -1,7 +1,13 @@
 package testcluster
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
+	"time"
 )
 
 // Kill kills the member's process with SIGKILL and waits until it has ended.
@@ -27,6 +33,22 @@ func (m *Member) Pause() {
 	m.cluster.t.Helper()
 	m.signal(syscall.SIGSTOP)
 	m.paused = true
+
+	// Until the thread that gets the signal has run, the others go on. On a busy machine, they can commit a write meanwhile.
+	for deadline := time.Now().Add(Timeout); !isStopped(m.Process.PID()); time.Sleep(time.Millisecond) {
+		if time.Now().After(deadline) {
+			m.cluster.t.Fatalf("%s has not stopped", m.Name)
+		}
+	}
+}
+
+// isStopped reports whether a signal has stopped any thread of a process. The others then return to their code no more.
+func isStopped(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is valid
+	return slices.ContainsFunc(threads, func(file string) bool {
+		status, err := os.ReadFile(file)
+		return err == nil && strings.Contains(string(status), "State:\tT")
+	})
 }
 
 // Resume continues a paused process.
