@@ -47,8 +47,8 @@ func unaryInfo(method string) *grpc.UnaryServerInfo { return &grpc.UnaryServerIn
 // request is an encoded operation.
 type request struct{ data []byte }
 
-// Marshal returns the encoded operation. The interceptor needs Marshal and Size.
-func (r *request) Marshal() ([]byte, error) { return r.data, nil }
+// MarshalToSizedBuffer writes the encoded operation. The interceptor needs this and Size.
+func (r *request) MarshalToSizedBuffer(buffer []byte) (int, error) { return copy(buffer, r.data), nil }
 
 // Size returns the length of the encoded operation.
 func (r *request) Size() int { return len(r.data) }
