@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/api/holdfast"
 	"holdfast/internal/testsupport/compat"
 	"holdfast/internal/wire/clusterformat"
 	"holdfast/manager/state"
@@ -23,7 +24,12 @@ func TestReleasedFixturesHaveEveryField(t *testing.T) {
 
 	for _, f := range storedSettings() {
 		hasField := func(o state.Object) bool {
-			_, found := clusterformat.Fields{f}.FirstSetIn(o)
+			if o == nil {
+				return false
+			}
+			wrapped := &holdfast.Object{} // a new kind is a field of that
+			wrapped.SetValue(o)
+			_, found := clusterformat.Fields{f}.FirstSetIn(wrapped)
 			return found
 		}
 		if isStored := slices.ContainsFunc(objects, hasField); isStored != (format == clusterformat.Newest) {
