@@ -91,6 +91,7 @@ func warnings(tx store.ReadTx) []string {
 	for o := range store.Services.After(tx, "") {
 		s, _ := o.(*api.Service)
 		spec := &s.Spec
+		mayLeaveData := localdata.HasHomes(spec) && !isPinned(tx, s)
 		hasSecretVariables := len(secretenv.Of(spec.Task.GetContainer())) > 0
 		for text, applies := range map[string]bool{
 			"its schedule is lost":                  spec.Schedule != nil,
@@ -106,7 +107,7 @@ func warnings(tx store.ReadTx) []string {
 
 			"it has secrets as variables, so Docker can neither update it nor start new tasks until you remove those": hasSecretVariables,
 
-			"Docker may start a task on another node, without its data; pin it with a constraint": localdata.HasHomes(spec),
+			"Docker may start a task on another node, without its data; pin it with a constraint": mayLeaveData,
 
 			"its last run has failed, and Docker may run it again":   servicespec.LastJobRun(s).GetOutcome() == api.JobRun_FAILED,
 			"its update is held at the canary stage" + staysHalfDone: progress.AwaitsPromotion(s.UpdateStatus),
@@ -167,12 +168,35 @@ func addHarmedServices(tx store.ReadTx, plan *holdfast.HandBackResponse) {
 	plan.SecretVariables = secretenv.Users(services)
 }
 
-// evicts returns why SwarmKit would stop the tasks of a service on a node, or "". It knows neither other names of architectures, nor
-// workers that count as managers.
+// isPinned reports whether the constraints of a service leave SwarmKit at most one node. A drained node counts, since it may return.
+func isPinned(tx store.ReadTx, s *api.Service) bool {
+	if len(s.Spec.Task.Placement.GetConstraints()) == 0 {
+		return false
+	}
+
+	allowed := 0
+	for o := range store.Nodes.After(tx, "") {
+		if n, _ := o.(*api.Node); excludes(n, s) == "" {
+			allowed++
+		}
+		if allowed > 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// evicts returns why SwarmKit would stop the tasks of a service on a node, or "".
 func evicts(n *api.Node, s *api.Service) string {
 	if n.Spec.Availability == api.NodeSpec_DRAIN {
 		return "the node is being drained"
 	}
+	return excludes(n, s)
+}
+
+// excludes returns why SwarmKit finds that a node does not meet the constraints of a service, or "". It knows neither other names of
+// architectures, nor workers that count as managers.
+func excludes(n *api.Node, s *api.Service) string {
 	for _, c := range constraint.ParseSet(s.Spec.Task.Placement.GetConstraints()) {
 		matches := c.Matches(constraint.Node{Node: n, Role: display.Word(n.Role)})
 		if strings.EqualFold(c.Key, "node.platform.arch") {

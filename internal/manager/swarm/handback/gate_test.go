@@ -120,20 +120,32 @@ func TestSecretVariablesMustBeAccepted(t *testing.T) {
 	}
 }
 
-func TestThePlanNamesServicesWithLocalData(t *testing.T) {
+func TestThePlanNamesServicesThatCouldLeaveTheirData(t *testing.T) {
 	s := unfinished(t)
-	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) error {
+	if _, err := s.Store.Update(t.Context(), func(tx *store.Tx) (err error) {
+		keep := func(_ any, failed error) { err = errors.Join(err, failed) }
+		for hostname, availability := range map[string]api.NodeSpec_Availability{"a": api.NodeSpec_ACTIVE, "b": api.NodeSpec_DRAIN} {
+			spec := api.NodeSpec{Availability: availability, Annotations: api.Annotations{Labels: map[string]string{"disk": "ssd"}}}
+			keep(store.Nodes.Create(tx, &api.Node{Spec: spec, Description: &api.NodeDescription{Hostname: hostname}}))
+		}
+
 		c := &api.ContainerSpec{Mounts: []*api.Mount{{Type: api.Mount_VOLUME, Source: "data", Target: "/data"}}}
-		_, err := store.Services.Create(tx, &api.Service{Spec: api.ServiceSpec{
-			Annotations: api.Annotations{Name: "db"}, Task: api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: c}},
-		}})
+		for name, constraints := range map[string][]string{"free": nil, "narrowed": {"node.labels.disk==ssd"}, "pinned": {"node.hostname==a"}} {
+			task := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: c}, Placement: &api.Placement{Constraints: constraints}}
+			keep(store.Services.Create(tx, &api.Service{Spec: api.ServiceSpec{Annotations: api.Annotations{Name: name}, Task: task}}))
+		}
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
 
-	lines := slices.DeleteFunc(warnings(s.Store.Root()), func(line string) bool { return !strings.Contains(line, "without its data") })
-	if len(lines) != 1 || !strings.HasPrefix(lines[0], "service db: ") {
-		t.Errorf("the plan has %q", lines)
+	var named []string
+	for _, line := range warnings(s.Store.Root()) {
+		if service, rest, _ := strings.Cut(line, ": "); strings.Contains(rest, "without its data") {
+			named = append(named, service)
+		}
+	}
+	if want := []string{"service free", "service narrowed"}; !slices.Equal(named, want) {
+		t.Errorf("the plan names %q, want %q", named, want)
 	}
 }
