@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// maxGets is the number of operations that a manager accepts in one Read.
-	maxGets = 64
 	// fewGets is the number of gets up to which a Read is sent with others.
 	fewGets = 8
 	// largeGet is the size of a Read that is sent alone. No name is that long.
@@ -153,7 +151,7 @@ func isAboutManager(err error) bool {
 
 // fit implements carrier.
 func (*gets) fit(waiting []*passenger[get]) (n int) {
-	for room := maxGets; n < len(waiting) && len(waiting[n].request.wanted) <= room; n++ {
+	for room := wire.MaxReads; n < len(waiting) && len(waiting[n].request.wanted) <= room; n++ {
 		room -= len(waiting[n].request.wanted)
 	}
 	return n

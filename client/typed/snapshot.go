@@ -12,9 +12,6 @@ import (
 	"holdfast/internal/wire"
 )
 
-// maxGets is the number of operations that a manager accepts in one Read.
-const maxGets = 64
-
 // snapshot reads resources by name, all at the revision of its first read. It is not safe for concurrent use.
 type snapshot struct {
 	c         *client.Client
@@ -73,12 +70,12 @@ func (s *snapshot) readSome(ctx context.Context, keys []key) ([]*api.Resource, e
 
 // lookUpSome is lookUp for as many of the keys as fit into one call, but at least the first.
 func lookUpSome(ctx context.Context, c *client.Client, keys []key) ([]*api.Resource, uint64, error) {
-	request := &holdfast.ReadRequest{Operations: make([]*holdfast.ReadOperation, min(len(keys), maxGets))}
+	request := &holdfast.ReadRequest{Operations: make([]*holdfast.ReadOperation, min(len(keys), wire.MaxReads))}
 	for i := range request.Operations {
 		request.Operations[i] = getOf(keys[i])
 	}
 
-	reply, err := c.Objects().Read(ctx, request)
+	reply, err := c.Objects().Read(ctx, request) // it reports the revision even if it finds nothing, which Get does not
 	if n := len(request.Operations); n > 1 && isReplyTooLarge(err) {
 		return lookUpSome(ctx, c, keys[:n/2])
 	}

@@ -254,12 +254,11 @@ func (t *Table[T]) write(ctx context.Context, name string, by *claims, fn func(*
 
 // lookUp returns a resource, or nil if there is none, and the revision that was read.
 func lookUp(ctx context.Context, c *client.Client, k key) (*api.Resource, uint64, error) {
-	// Read reports the revision even if it finds nothing, which Get does not.
-	found, err := c.Objects().Read(ctx, &holdfast.ReadRequest{Operations: []*holdfast.ReadOperation{getOf(k)}})
+	found, revision, err := lookUpSome(ctx, c, []key{k})
 	if err != nil {
-		return nil, 0, withoutRequestPath(err)
+		return nil, 0, err
 	}
-	return found.Results[0].GetGet().GetObject().GetResource(), found.Revision, nil
+	return found[0], revision, nil
 }
 
 func getOf(k key) *holdfast.ReadOperation {

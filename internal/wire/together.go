@@ -10,6 +10,9 @@ import (
 // MaxTogether is how many writes a call of the Writes service can have.
 const MaxTogether = 512
 
+// MaxReads is how many operations a call of Objects.Read can have.
+const MaxReads = 64
+
 // SentTogether reports whether the Writes service accepts a method that writes. Others make several transactions, or read
 // what they have written.
 func SentTogether(method string) bool {

@@ -39,15 +39,22 @@ func All(data []byte) iter.Seq2[Field, error] {
 
 // Last returns the occurrence of a field that counts, or an empty one if there is none. valid is false if the message is malformed.
 func Last(data []byte, number protowire.Number) (last Field, valid bool) {
-	for f, err := range All(data) {
-		if err != nil {
+	var found []byte
+	for len(data) > 0 { // not All, which is slower: each member does this a dozen times for a write
+		n, _, _, size := First(data)
+		if size < 0 {
 			return Field{}, false
 		}
-		if f.Number == number {
-			last = f
+		if n == number {
+			found = data
 		}
+		data = data[size:]
 	}
-	return last, true
+	if found == nil {
+		return Field{}, true
+	}
+	err := last.read(found)
+	return last, err == nil
 }
 
 func (f *Field) read(data []byte) error {

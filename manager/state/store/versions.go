@@ -280,11 +280,11 @@ func (c SpecChange) By() (actor, message string) {
 
 // Version returns the version that the change has made or removed. Its Until is only set for a removal.
 func (c SpecChange) Version() Version {
-	data := c.Table.objects.Essence(c.present)
-	if c.present == nil {
+	data := c.present
+	if data == nil {
 		data = c.earlier.Object(new([]byte))
 	}
-	v := Version{Object: c.Table.objects.Decode(records.Record{ID: c.ID, Data: data})}
+	v := Version{Object: c.Table.objects.Decode(records.Record{ID: c.ID, Data: c.Table.objects.Essence(data)})}
 	if c.removal != nil {
 		v.Until, v.Removal = c.Revision, c.removal
 	}

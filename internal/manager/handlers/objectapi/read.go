@@ -9,11 +9,9 @@ import (
 	"holdfast/internal/manager/auth/rights"
 	"holdfast/internal/manager/server/query"
 	"holdfast/internal/model/errcode"
+	"holdfast/internal/wire"
 	"holdfast/manager/state/store"
 )
-
-// maxReads is the maximum number of operations in a Read.
-const maxReads = 64
 
 // Read runs several reads at the same revision.
 func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.ReadResponse, error) {
@@ -50,10 +48,10 @@ func (s *Server) Read(ctx context.Context, r *holdfast.ReadRequest) (*holdfast.R
 
 // checkRead checks what does not depend on the state.
 func checkRead(who *rights.Rights, r *holdfast.ReadRequest) error {
-	if n := len(r.Operations); n > maxReads {
+	if n := len(r.Operations); n > wire.MaxReads {
 		return &errkind.Error{
-			Kind: errkind.Limit, Field: "operations", Max: fmt.Sprint(maxReads),
-			Msg:  fmt.Sprintf("has %d entries, at most %d are allowed", n, maxReads),
+			Kind: errkind.Limit, Field: "operations", Max: fmt.Sprint(wire.MaxReads),
+			Msg:  fmt.Sprintf("has %d entries, at most %d are allowed", n, wire.MaxReads),
 			Hint: "split the request",
 		}
 	}

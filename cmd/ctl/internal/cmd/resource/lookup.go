@@ -9,10 +9,8 @@ import (
 	"holdfast/api/holdfast"
 	"holdfast/client"
 	"holdfast/errkind"
+	"holdfast/internal/wire"
 )
-
-// maxReads is the number of operations that the managers accept in a Read.
-const maxReads = 64
 
 // lookup stands for the stored counterpart of a resource in a file, or for the extension of its kind.
 type lookup struct {
@@ -43,7 +41,7 @@ func (l lookup) operation() *holdfast.ReadOperation {
 
 // readBatch returns the objects for as many of the first lookups as one reply can hold, which is at least one. Missing objects are nil.
 func readBatch(ctx context.Context, c *client.Client, lookups []lookup) ([]*holdfast.Object, error) {
-	batch := lookups[:min(len(lookups), maxReads)]
+	batch := lookups[:min(len(lookups), wire.MaxReads)]
 	request := &holdfast.ReadRequest{}
 	for _, l := range batch {
 		request.Operations = append(request.Operations, l.operation())

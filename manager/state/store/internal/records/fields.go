@@ -44,18 +44,9 @@ const (
 )
 
 // Field returns the content of a field in an encoded message, without decoding the message. It is nil if the field is not there.
-func Field(data []byte, field protowire.Number) (last []byte) {
-	for len(data) > 0 {
-		number, kind, content, size := protofield.First(data)
-		if size < 0 {
-			return nil
-		}
-		if number == field && kind == protowire.BytesType {
-			last = content
-		}
-		data = data[size:]
-	}
-	return last
+func Field(data []byte, field protowire.Number) []byte {
+	f, _ := protofield.Last(data, field)
+	return f.Bytes
 }
 
 // Generation returns the generation of an encoded object.
