@@ -50,8 +50,8 @@ func (n *Node) takeSnapshot(w applyTask) {
 	s.queue.put(n.machine.Image())
 }
 
-// bytesPerInterval is the size of a snapshot for which the interval in entries doubles. Loading these bytes takes at least five times
-// as long as replaying the entries of the default interval.
+// bytesPerInterval is the size of a snapshot for which the interval in entries doubles. It is large, so that replaying the further entries
+// adds little to the time that loading the snapshot takes.
 const bytesPerInterval = 256 << 20
 
 // isSnapshotDue reports whether some entries with some bytes are worth a new snapshot, after one of a size. Both limits grow with that

@@ -77,11 +77,11 @@ func (d *Dir) SetHandedBack(handedBack bool) error {
 	return d.remove(handedBackFile)
 }
 
-// standInFile is in the copy of a state from which a manager only hands that state back.
+// standInFile marks the copy of a state that an offline hand-back works on.
 const standInFile = "stand-in"
 
-// IsStandIn reports whether the manager with this directory only tells the workers where their new managers are. It must change nothing
-// else, whoever has started it.
+// IsStandIn reports whether this directory is the copy for an offline hand-back. A manager on it runs no controllers. It only tells the
+// workers the addresses of their new managers.
 func (d *Dir) IsStandIn() bool { return d.has(standInFile) }
 
 // MarkStandIn makes IsStandIn true for the directory of a stopped manager.

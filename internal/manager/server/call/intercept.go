@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	maxMessageText = 1 << 10 // of the holdfast-message header
-	maxKeptBuffer  = 256 << 10
+	maxMessageText = 1 << 10   // of the holdfast-message header
+	maxKeptBuffer  = 256 << 10 // or one large request would keep its memory for as long as writes go on
 )
 
 // Forwarder passes a call on to the leader. caller holds the headers that say who made the call.
@@ -380,7 +380,7 @@ func (i *Interceptor) withRequest(ctx context.Context, e *Event, request any) (c
 }
 
 // inspect does what needs the encoded request. It returns the digest, or nil for a request without an ID.
-func (i *Interceptor) inspect(e *Event, request any, isAdmin bool) (digest []byte, err error) {
+func (i *Interceptor) inspect(e *Event, request any, hasNoScope bool) (digest []byte, err error) {
 	m, ok := request.(interface {
 		Size() int
 		MarshalToSizedBuffer(buffer []byte) (int, error)
@@ -404,7 +404,7 @@ func (i *Interceptor) inspect(e *Event, request any, isAdmin bool) (digest []byt
 
 	// An admin may write back what a viewer has read. A scope can change none of these values, and its own refusal says more. Searching
 	// the bytes first spares all other writes the slower check.
-	if isAdmin && bytes.Contains(data, []byte(hidden.Mark)) {
+	if hasNoScope && bytes.Contains(data, []byte(hidden.Mark)) {
 		if err := hidden.Check(request); err != nil {
 			return nil, err
 		}

@@ -139,7 +139,7 @@ func (o Offline) Plan(ctx context.Context) (p Planned, err error) {
 // Begin writes the copy from which a manager hands the state back, and keeps the stopped manager from starting.
 func (p Planned) Begin() error {
 	if p.begun {
-		return statedir.MarkStandIn(p.Dir)
+		return statedir.MarkStandIn(p.Dir) // a copy that 0.8.0 has left has no mark
 	}
 	if err := clusterstate.CheckAccepted(p.Plan, p.offline.Accept); err != nil {
 		return err

@@ -77,7 +77,8 @@ func newUpdate(env *command.Env) *cobra.Command {
 	fs.Uint64Var(&o.versions, flagVersions, 0, "number of earlier versions to keep per object; 0 for the default, 100")
 	fs.StringVar(&o.versionBytes, flagSpecBytes, "", "total `SIZE` of the earlier versions to keep per object kind; 0 for the default, 64m")
 	duration.Var(fs, &o.removed, flagRemoved, 0, "how long to keep the versions of a removed object; 0 for the default, 720h")
-	fs.Uint64Var(&o.interval, flagInterval, 0, "number of Raft log entries between snapshots; 0 for the default, 10,000")
+	fs.Uint64Var(&o.interval, flagInterval, 0,
+		"number of Raft log entries between snapshots, plus as many for each 256 MiB of the last one; 0 for the default, 10,000")
 	fs.Uint64Var(&o.entries, flagEntries, 0, "number of Raft log entries to keep after a snapshot; 0 for the default, 500")
 	fs.Uint64Var(&o.maxTasks, flagMaxTasks, 0, "maximum total number of tasks that services can request; 0 for the default, 120,000")
 	fs.Int64Var(&o.taskHistory, flagTasksKept, 0, "number of tasks to keep per slot, which is 5 in a new cluster; negative for no limit")

@@ -26,7 +26,7 @@ Tasks move to the nodes where they would be scheduled now. Each service moves on
 its successor is prepared on another node. With --update-order start-first, it stops when its successor is running.
 If the successor fails before that point, the task stays where it is.
 
-Services with local volumes that are no caches, and services with --sticky, are not rebalanced.
+A service is not rebalanced if it has --sticky, a cluster volume, or a local volume that is not labeled as a cache.
 
 To have the managers rebalance a service automatically, run "ctl service update --rebalance NAME".`,
 		Example: "  ctl service rebalance --dry-run web\n  ctl service rebalance web api",

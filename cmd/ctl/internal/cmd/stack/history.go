@@ -32,7 +32,7 @@ A release has one of these statuses:
   pending      The outcome is not known yet.
   deployed     The release has succeeded.
   failed       The release has failed.
-  aborted      A rollback of its services has aborted its canaries. In JSON, this status is "failed".
+  aborted      "ctl service rollback" has aborted its canaries. In JSON, the status is "failed".
   superseded   A newer release exists, and this one has not failed.
   uninstalled  This was the last release when the stack was removed.
 
