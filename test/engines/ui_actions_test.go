@@ -73,6 +73,7 @@ func (s pageSite) repeatConfirmations() {
 	s.wantVersions("job", 2)
 
 	// The browser drops the first request of a double click, which may be at any stage.
+	s.must("service", "wait", "job") // a run that begins after the preview would rightly be a reason to ask again
 	s.click("Run now…")
 	s.until(`document.activeElement.id == "reason"`)
 	s.until(`(f => (fetch(f.action, {method: "POST", body: new URLSearchParams(new FormData(f))}),

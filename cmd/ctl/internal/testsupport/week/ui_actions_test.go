@@ -357,6 +357,29 @@ func TestConfirmationsAtTheSameMomentActOnce(t *testing.T) {
 	})
 }
 
+// A user must have read each warning that holds. One that has lapsed is no reason to ask again.
+func TestConfirmationNeedsOnlyTheWarningsThatHold(t *testing.T) {
+	const running = "That run is stopped"
+	sweep(t, "", []string{""}, func(w *world, _ string) {
+		w.must("service create -d --name web --mode replicated-job --label holdfast.schedule=@hourly app:1-work")
+		time.Sleep(time.Until(time.Now().Truncate(time.Hour).Add(time.Hour - 5*time.Second)))
+
+		w.inTab(client.Options{}, func(b tab) {
+			before := b.get("do?action=run&id=web")
+			b.want(before, http.StatusOK, "!"+running)
+
+			time.Sleep(10 * time.Second)
+			during := b.confirm(before)
+			b.want(during, http.StatusConflict, "Nothing was done", running)
+			w.wantVersions(1)
+
+			time.Sleep(10 * time.Minute)
+			b.want(b.confirm(during), http.StatusOK, "Versions")
+			w.wantVersions(2)
+		})
+	})
+}
+
 // deafConn loses what the manager sends while isDeaf reports true.
 type deafConn struct {
 	net.Conn

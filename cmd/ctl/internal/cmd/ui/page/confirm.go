@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/cli/display"
 )
 
-// plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if Seen is the same.
+// plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if nothing in it is new.
 // Its target, warnings and questions come from the managers' dry run, or from a function that the command calls, too.
 type plan struct {
 	Title, Note string
@@ -95,7 +95,7 @@ func perform(ctx context.Context, q *request) (confirmView, error) {
 			if err != nil {
 				return v, err
 			}
-			v.Changed = v.Seen != q.form.Get("seen")
+			v.Changed = !v.wasRead(q.form)
 			v.Unanswered = !v.Changed && !v.isAgreedTo(q.form)
 			if v.Changed || v.Unanswered || len(v.Diffs) == 0 {
 				q.status = http.StatusConflict
@@ -113,6 +113,29 @@ func perform(ctx context.Context, q *request) (confirmView, error) {
 		}
 		return v, err
 	})
+}
+
+// Digests has a word for each part of a plan that the user must have read. The form sends them back.
+func (p *plan) Digests() string {
+	digest := func(part any) string { return fmt.Sprintf("%x ", sha256.Sum256(fmt.Appendf(nil, "%#v", part))) }
+	all := digest(p.Seen)
+	if p.Failure != "" {
+		all += digest(p.Failure)
+	}
+	for _, warning := range p.Warnings {
+		all += digest(warning)
+	}
+	for _, question := range p.Questions {
+		all += digest(question)
+	}
+	return all
+}
+
+// wasRead reports whether the preview that sent a form had all parts of a plan. A warning whose cause came later must be read. One whose
+// cause has gone, such as a job that has finished meanwhile, is no reason to ask again.
+func (p *plan) wasRead(form url.Values) bool {
+	read := strings.Fields(form.Get("seen"))
+	return !slices.ContainsFunc(strings.Fields(p.Digests()), func(part string) bool { return !slices.Contains(read, part) })
 }
 
 // isAgreedTo reports whether a form has all boxes of a plan ticked.
@@ -138,9 +161,6 @@ func describe(ctx context.Context, q *request) (v confirmView, err error) {
 	if len(names) > 0 {
 		v.args = append(v.args, "--yes="+strings.Join(names, ","))
 	}
-
-	// The user must have read these, also if their cause came after the plan was shown.
-	v.Seen += fmt.Sprintf(" %x", sha256.Sum256(fmt.Appendf(nil, "%q %q %#v", v.Failure, v.Warnings, v.Questions)))
 
 	q.Title, v.Target, v.Reason = v.Title, q.Target, strings.TrimSpace(q.form.Get("reason"))
 	v.Address, v.Command = actionAddress(q, q.form.Get("request")), "ctl"

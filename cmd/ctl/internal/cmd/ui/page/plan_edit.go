@@ -94,8 +94,7 @@ func planForce(ctx context.Context, q *request, action string) (*plan, error) {
 	if action == "run" {
 		p.Title, p.Note = "Run "+name+" now", "A new run of the job starts."
 		if servicespec.LastJobRun(s) != nil && servicespec.LastJobRun(s).Outcome == api.JobRun_RUNNING {
-			// The user must have read this warning, also if the schedule started the run after the plan was shown.
-			p.Note, p.Seen = "The job is running. That run is stopped, and a new run starts.", p.Seen+" running"
+			p.Warnings = append(p.Warnings, "The job is running. That run is stopped.")
 		}
 	}
 	p.args = []string{"service", "update", "--force", name}
