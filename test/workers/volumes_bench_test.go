@@ -33,8 +33,14 @@ func (u user) listServices(want int) error {
 	return err
 }
 
-// serveEngine plays the API of an engine without images, and with some volumes. It returns the path of its socket.
+// serveEngine plays the API of an engine with 50 images in containerd's store, and with some volumes. It returns the path of its socket.
 func serveEngine(b *testing.B, volumes *atomic.Int64) string {
+	var listed []string
+	for i := range 50 {
+		listed = append(listed, fmt.Sprintf(`{"Id":"sha256:%064d","Size":1}`, i))
+	}
+	images := "[" + strings.Join(listed, ",") + "]"
+
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer := "{}"
 		switch path := r.URL.Path; {
@@ -43,8 +49,15 @@ func serveEngine(b *testing.B, volumes *atomic.Int64) string {
 			for i := range volumes.Load() {
 				all = append(all, fmt.Sprintf(`{"Name":"old%d","Driver":"local","UsageData":{"Size":1}}`, i))
 			}
-			answer = `{"Volumes":[` + strings.Join(all, ",") + "]}"
-		case strings.HasSuffix(path, "/images/json") || strings.HasSuffix(path, "/containers/json"):
+			answer = `{"Volumes":[` + strings.Join(all, ",") + `],"Images":` + images + "}"
+		case strings.HasSuffix(path, "/images/json"):
+			answer = images
+		case strings.Contains(path, "/images/"):
+			id := filepath.Base(filepath.Dir(path))
+			answer = fmt.Sprintf(`{"Id":%q,"RepoDigests":["old@%[1]s"],"Metadata":{"LastTagTime":"2020-01-01T00:00:00Z"}}`, id)
+		case strings.HasSuffix(path, "/info"):
+			answer = `{"SystemTime":"2021-01-01T00:00:00Z","DriverStatus":[["driver-type","io.containerd.snapshotter.v1"]]}`
+		case strings.HasSuffix(path, "/containers/json"):
 			answer = "[]"
 		}
 		fmt.Fprint(w, answer) //nolint:errcheck // the manager reports it
