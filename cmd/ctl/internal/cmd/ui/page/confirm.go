@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/cli/display"
 )
 
-// plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if nothing in it is new.
+// plan is an action as it would be done now. The user sees one plan and confirms it; then it is made again, and run if it has no new part.
 // Its target, warnings and questions come from the managers' dry run, or from a function that the command calls, too.
 type plan struct {
 	Title, Note string
