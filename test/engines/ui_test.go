@@ -127,7 +127,9 @@ func TestReturnToAFailedVersion(t *testing.T) {
 	}
 	s.follow("Roll back to v2…")
 	s.sees("#warning", "version 2 of web failed when it was last deployed")
-	s.until(`(anyway.focus(), true)`)
+	// The script may arrive after the user has begun, and must then leave the focus alone.
+	s.until(`(anyway.focus(), import("./static/confirm.js?late").then(() => window.hasRun = true), true)`)
+	s.until(`window.hasRun && document.activeElement == anyway`)
 	s.press(" ")
 	s.until(`(anyway.checked && (reason.focus(), true))`)
 	s.press("one more try\r")

@@ -5,8 +5,8 @@
 
 const form = document.getElementById("confirm");
 
-// The attribute autofocus would scroll the warnings off the screen.
-document.getElementById("reason")?.focus({ preventScroll: true });
+// The attribute autofocus would scroll the warnings off the screen. On a slow connection, the user may have chosen a field already.
+if (document.activeElement === document.body) document.getElementById("reason")?.focus({ preventScroll: true });
 
 form?.addEventListener("submit", () => form.querySelector("button")?.setAttribute("disabled", ""));
 
