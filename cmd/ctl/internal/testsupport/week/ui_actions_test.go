@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -376,6 +377,23 @@ func TestConfirmationNeedsOnlyTheWarningsThatHold(t *testing.T) {
 			time.Sleep(10 * time.Minute)
 			b.want(b.confirm(during), http.StatusOK, "Versions")
 			w.wantVersions(2)
+		})
+	})
+}
+
+// A user who has read that services stay stopped has not agreed to change their running tasks.
+func TestStartAfterThePreviewAsksAgain(t *testing.T) {
+	starts := map[string]string{
+		"restart a stopped service":    "service start web",
+		"scale a stopped service to 0": "service start web",
+		"undo in a stopped service":    "service start web",
+		"undo in a stopped stack":      "stack start shop",
+	}
+	sweep(t, "", slices.Sorted(maps.Keys(starts)), func(w *world, name string) {
+		w.inTab(client.Options{}, func(b tab) {
+			preview := b.get(pageActions()[name].prepare(b))
+			w.must(starts[name])
+			b.want(b.confirm(preview), http.StatusConflict, "Nothing was done")
 		})
 	})
 }

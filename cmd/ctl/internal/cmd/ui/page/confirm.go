@@ -115,6 +115,11 @@ func perform(ctx context.Context, q *request) (confirmView, error) {
 	})
 }
 
+// promise adds a warning that limits what the action does. Unlike other warnings, it must still hold when the user confirms.
+func (p *plan) promise(warning string) {
+	p.Warnings, p.Seen = append(p.Warnings, warning), p.Seen+" "+warning
+}
+
 // Digests has a word for each part of a plan that the user must have read. The form sends them back.
 func (p *plan) Digests() string {
 	digest := func(part any) string { return fmt.Sprintf("%x ", sha256.Sum256(fmt.Appendf(nil, "%#v", part))) }

@@ -126,7 +126,7 @@ func planStackRollback(ctx context.Context, q *request, r holdfast.RollbackReque
 	}
 
 	if note := change.StoppedNote(r.Name, planned, true); note != "" {
-		p.Warnings = append(p.Warnings, note)
+		p.promise(note)
 	}
 	p.Questions, err = change.RollbackQuestions(ctx, q.client, r.Name, r.Number, planned)
 	if q.Follows {

@@ -54,6 +54,6 @@ func planStop(ctx context.Context, q *request, noun stopping.Noun, verb, paramet
 // warnIfStopped says that a change does not start a service.
 func (p *plan) warnIfStopped(s *api.Service) {
 	if progress.IsStopped(s) {
-		p.Warnings = append(p.Warnings, progress.StaysStopped(s.Spec.Annotations.Name))
+		p.promise(progress.StaysStopped(s.Spec.Annotations.Name))
 	}
 }
