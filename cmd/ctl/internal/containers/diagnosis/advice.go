@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cli/display"
 	"holdfast/internal/model/kinds"
 	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/orchestration/taskreason"
 )
 
 // These are the exit codes of a program that SIGKILL or SIGTERM has ended.
@@ -43,8 +44,32 @@ func Hint(service string) string {
 		display.ShellWord(service)
 }
 
-// Remedies says how to repair the engines that reject tasks after they were unlocked. Engines have no codes for their errors, only texts.
-func Remedies(tasks []*api.Task, nodes map[string]*api.Node) (lines []string) {
+// Remedies names the way out where the status of a task does not.
+func Remedies(tasks []*api.Task, nodes map[string]*api.Node) []string {
+	return slices.Concat(remediesAfterUnlock(tasks, nodes), remediesForEarlierCopies(tasks))
+}
+
+// remediesForEarlierCopies helps a task that has given up its data, and for which only the nodes that it had left before remain.
+func remediesForEarlierCopies(tasks []*api.Task) (lines []string) {
+	for _, t := range tasks {
+		for _, refusal := range t.Status.Reason.GetRefusals() {
+			if !task.Live(t) || refusal.GetCode() != taskreason.EarlierCopy {
+				continue
+			}
+
+			service := t.ServiceAnnotations.Name
+			lines = append(lines, fmt.Sprintf("to continue %s.%d with an earlier copy: ctl service home --back --slot %d --node NODE %s; "+
+				"to start empty on that node, delete its copy: ctl volume rm --node NODE %s",
+				service, t.Slot, t.Slot, display.ShellWord(service), display.ShellWord(refusal.Argument)))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// remediesAfterUnlock says how to repair the engines that reject tasks after they were unlocked. Engines have no codes for their errors,
+// only texts.
+func remediesAfterUnlock(tasks []*api.Task, nodes map[string]*api.Node) (lines []string) {
 	// A rejection is history once the engine has got further with a later task.
 	latest := map[string]*api.Task{}
 	for _, t := range tasks {

@@ -137,6 +137,30 @@ func TestForgottenNodeEndsTheWait(t *testing.T) {
 	})
 }
 
+func TestOnlyAnEarlierCopyIsLeft(t *testing.T) {
+	for advice, wayOut := range map[string]string{
+		"ctl service home --back --slot 1 --node NODE db": "service home --back --slot 1 --node n1 db",
+		"ctl volume rm --node NODE data":                  "local-volume rm $FIRST", // these engines have no relay, and no files
+	} {
+		withDatabase(t, "", func(w *world) {
+			first := strings.TrimSpace(w.must("local-volume ls -q"))
+			w.must("service home --accept --yes --node n2 db")
+			w.must("node drain --yes n2")
+			w.must("node rm --force --forget-data n2")
+			time.Sleep(10 * time.Second)
+			w.wantNodes("db", "")
+			w.wantOutput("service why db", "", advice)
+
+			w.must(strings.ReplaceAll(wayOut, "$FIRST", first))
+			time.Sleep(10 * time.Second)
+			w.wantNodes("db", "n1")
+			if said := w.must("service why db"); strings.Contains(said, "earlier copy") {
+				t.Errorf("the advice has stayed:\n%s", said)
+			}
+		})
+	}
+}
+
 func TestPinnedDatabaseMovesAndGoesBack(t *testing.T) {
 	withDatabase(t, "--constraint node.id==n1", func(w *world) {
 		w.wantOutput("service describe db", "", "none: each task waits for the node that has the volume data")
