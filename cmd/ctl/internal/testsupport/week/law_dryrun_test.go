@@ -107,7 +107,13 @@ func (s *story) compareServiceRollback(name string) {
 	before := s.storedSpecs()
 	dry := s.tell("service rollback --dry-run -o json "+name, "") // the table omits some fields
 	s.violate(5, "a dry run has changed the stack", strings.Join(s.changes(before, s.storedSpecs()), "\n"))
-	if done := s.tell("service rollback -d "+name, ""); done.code != dry.code {
+
+	// A dry run asks nothing, so it must warn of what the real run asks about.
+	done := s.tell("service rollback -d "+name, "")
+	if question := find(done.output, `this needs confirmation: (.*)`); question != "" && strings.Contains(dry.output, "warning: "+question) {
+		done = s.tell("service rollback -d --yes "+name, "")
+	}
+	if done.code != dry.code {
 		s.violate(5, "the exit codes differ", fmt.Sprintf("the dry run of the rollback of %s ends with %d: %s", name, dry.code, dry.output))
 		return
 	}
