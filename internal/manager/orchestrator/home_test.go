@@ -237,6 +237,32 @@ func TestOnlySlotDoesNotGuess(t *testing.T) {
 	})
 }
 
+// neighbor has shared a copy with web, and is created again when b has a copy too.
+func TestOnlySlotReturnsToItsOwnCopy(t *testing.T) {
+	for name, c := range map[string]struct {
+		writesOnB string
+		spec      specChange
+		want      string
+	}{
+		"a replica of web has the other copy": {"web", replicas(2), "1@a"},
+		"another service has it":              {"restored", pinnedTo("b"), ""}, // that may be this database, under another name
+		"its own second slot has had it":      {"neighbor", replicas(2), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVolume(t, 1, plain, func(w *world) {
+				w.service("neighbor", writing("data"))
+				w.wantNodes("neighbor", "1@a")
+				w.service(c.writesOnB, all(writing("data"), c.spec))
+				w.pass(time.Minute)
+				w.removeService("neighbor")
+
+				w.service("neighbor", writing("data"))
+				w.wantNodes("neighbor", c.want)
+			})
+		})
+	}
+}
+
 func TestAddedVolumeIsOnAnotherNode(t *testing.T) {
 	withVolume(t, 1, plain, func(w *world) {
 		w.service("old", all(writing("rows"), pinnedTo("b")))

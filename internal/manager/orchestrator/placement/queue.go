@@ -7,6 +7,7 @@ import (
 
 	"holdfast/api"
 	"holdfast/internal/model/orchestration/localdata"
+	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/orchestration/task"
 	"holdfast/internal/model/orchestration/taskreason"
 	"holdfast/internal/model/servicespec"
@@ -26,6 +27,7 @@ type lane int
 const (
 	returning lane = iota // it has a home
 	pinned                // the reconciler has chosen its node, or constraints limit where its data can be
+	single                // it is the only slot of a service with data, and could not choose among the copies that replicas would make
 	free
 	earlier // it keeps an earlier spec, so the canary of its service comes first if there is room for only one
 	blocked // each task says why it waits, and nothing has happened since that may help
@@ -46,12 +48,13 @@ type groupKey struct {
 // group is pending tasks that get the same answer from each node.
 type group struct {
 	groupKey
-	demand    *demand
-	binds     bool          // its task runs only at the home of its slot
-	keepsData bool          // its tasks have volumes that are recorded
-	yields    bool          // its lane is earlier, and not free
-	tasks     list.List     // of *pending
-	untold    *list.Element // the tasks before this one say why the group waits
+	demand     *demand
+	binds      bool          // its task runs only at the home of its slot
+	keepsData  bool          // its tasks have volumes that are recorded
+	isOnlySlot bool          // its service has no other
+	yields     bool          // its lane is earlier, and not free
+	tasks      list.List     // of *pending
+	untold     *list.Element // the tasks before this one say why the group waits
 
 	lane  lane
 	place *list.Element // in the lane
@@ -123,6 +126,7 @@ func (q *queue) add(v *view, s *api.Service, t *api.Task, at origin) error {
 	if g == nil {
 		g = &group{groupKey: key, demand: v.demandOf(s, t), binds: binds, keepsData: len(localdata.Kept(&s.Spec, &t.Spec)) > 0, lane: blocked}
 		g.yields = s.Spec.Update.GetCanary() > 0 && !servicespec.SameTasks(&t.Spec, &s.Spec.Task)
+		g.isOnlySlot = progress.WantedSlots(s) <= 1
 		q.groups[key] = g
 	}
 	p := &pending{
@@ -179,6 +183,8 @@ func (q *queue) wake(g *group) {
 		q.move(g, pinned)
 	case g.yields:
 		q.move(g, earlier)
+	case g.binds && g.isOnlySlot:
+		q.move(g, single)
 	default:
 		q.move(g, free)
 	}
@@ -197,5 +203,10 @@ func (q *queue) wakeIf(concerned func(*group) bool) {
 
 // next returns the group whose turn it is, or nil if all are blocked.
 func (q *queue) next() *group {
-	return valueOf[group](cmp.Or(q.lanes[returning].Front(), q.lanes[pinned].Front(), q.lanes[free].Front(), q.lanes[earlier].Front()))
+	for l := range blocked {
+		if first := q.lanes[l].Front(); first != nil {
+			return valueOf[group](first)
+		}
+	}
+	return nil
 }

@@ -211,11 +211,25 @@ func (q search) chooseForOnlySlot(candidates []*api.LocalVolume) []*api.LocalVol
 		})
 	}
 
+	chosen = q.withoutReplicasOfOwn(chosen)
 	if whole := onNodesWithAll(chosen); len(whole) > 0 {
 		chosen = whole
 	}
 	slices.SortFunc(chosen, func(a, b *api.LocalVolume) int { return cmp.Compare(a.NodeID, b.NodeID) })
 	return slices.CompactFunc(chosen, func(a, b *api.LocalVolume) bool { return a.NodeID == b.NodeID })
+}
+
+// withoutReplicasOfOwn drops the copies that exist only because a service with which the slot has shared a copy has more replicas.
+func (q search) withoutReplicasOfOwn(all []*api.LocalVolume) []*api.LocalVolume {
+	own := slices.DeleteFunc(slices.Clone(all), func(v *api.LocalVolume) bool { return !HasWriter(v, q.writer) })
+	return slices.DeleteFunc(all, func(v *api.LocalVolume) bool {
+		i := slices.IndexFunc(own, func(mine *api.LocalVolume) bool { return mine.Annotations.Name == v.Annotations.Name })
+		isStranger := func(w api.LocalVolume_Writer) bool {
+			isReplica := func(of api.LocalVolume_Writer) bool { return of.Service == w.Service && of.Slot != w.Slot }
+			return w.Service == q.writer.Service || !slices.ContainsFunc(own[i].Writers, isReplica)
+		}
+		return i >= 0 && !slices.ContainsFunc(v.Writers, isStranger)
+	})
 }
 
 // sharesDataWith reports whether a writer means the same data as the slot, wherever that is pinned. That includes a service of the same

@@ -223,6 +223,21 @@ func TestRemovedServiceFindsItsData(t *testing.T) {
 	}
 }
 
+// No node has data yet, so there is nothing to choose, whichever service the scheduler sees first.
+func TestNewStackSharesAVolumeWithReplicas(t *testing.T) {
+	for _, single := range []string{"a", "z"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, setting{})
+			file := "{volumes: {data: {}}, services: {m: {image: 'web:good', volumes: ['data:/data'], deploy: {replicas: 3}}, " +
+				single + ": {image: 'db:good', volumes: ['data:/data']}}}"
+			w.wantCode("stack deploy -c - shop", file, 0, "has succeeded")
+
+			w.must("stack rm --yes shop")
+			w.wantCode("stack deploy -c - shop", file, 0, "has succeeded")
+		})
+	}
+}
+
 func TestVolumesThatOnlyLookTheSame(t *testing.T) {
 	const deploy, replaced = "stack deploy -c - shop", "the volume at /data changes from"
 	declaring := func(declaration string) string {
