@@ -226,8 +226,14 @@ func (m *Manager) DropVerdicts() {
 }
 
 // DropUndoRecords leaves the releases as a migration of old data does: without records of what they have changed.
+//
+// A scaling that has taken the place of another keeps its record. Managers that wrote no records kept both releases.
 func (m *Manager) DropUndoRecords() {
-	editAll(m, store.Releases, func(r *api.Release) { r.Undo = nil })
+	editAll(m, store.Releases, func(r *api.Release) {
+		if isMerged := r.Undo.GetOnlyScales() && r.Undo.ReturnsTo+1 < r.Number; !isMerged {
+			r.Undo = nil
+		}
+	})
 }
 
 func editAll[T kinds.Typed[T]](m *Manager, table *store.Table[T], edit func(T)) {

@@ -63,6 +63,7 @@ func newStory(t *testing.T, seed uint64) *story {
 		s.check(s.Docker(http.MethodPost, "/"+kind+"s/create", spec, &created))
 		s.outside = append(s.outside, "$"+kind, created.ID)
 	}
+	s.chooseCopies()
 	return s
 }
 
