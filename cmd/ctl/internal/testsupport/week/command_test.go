@@ -57,13 +57,16 @@ func (w *world) runWith(line, stdin, image string) outcome {
 	return w.act(&action{line: "ctl " + line, image: image}, func() outcome { return w.ctl(line+answersFor(line), stdin) })
 }
 
-// answersFor returns the flag with which the user of a week agrees to stop tasks.
+// answersFor returns the flag with which the user of a week agrees to stop tasks. A plain rollback may even change a volume, because
+// it must not want to, and a refusal would hide that.
 func answersFor(line string) string {
 	switch {
 	case strings.HasPrefix(line, "stack deploy"):
 		return " --yes=stop-job,no-node"
-	case strings.HasPrefix(line, "stack rollback"):
+	case strings.HasPrefix(line, "stack rollback") && strings.Contains(line, "--to"):
 		return " --yes=stop-job"
+	case strings.HasPrefix(line, "stack rollback"):
+		return " --yes=stop-job,other-volume"
 	}
 	return ""
 }
