@@ -32,7 +32,7 @@ const Ask = "other-volume"
 func Replaced(old, spec *api.ServiceSpec) (changes []string) {
 	for _, before := range mountsWithData(old) {
 		var change string
-		switch inPlace, moved := successorsOf(before, spec); {
+		switch inPlace, moved := successorsOf(before, old, spec); {
 		case inPlace != nil && (inPlace.Source != before.Source || !isVolume(inPlace)):
 			change = fmt.Sprintf("the volume at %s changes from %s to %s, and the data is not copied",
 				inPlace.Target, before.Source, cmp.Or(inPlace.Source, "an anonymous one"))
@@ -49,19 +49,22 @@ func Replaced(old, spec *api.ServiceSpec) (changes []string) {
 // Dropped describes each volume with data that a spec does without. old may be nil.
 func Dropped(old, spec *api.ServiceSpec) (changes []string) {
 	for _, m := range mountsWithData(old) {
-		if inPlace, moved := successorsOf(m, spec); inPlace == nil && moved == nil {
+		if inPlace, moved := successorsOf(m, old, spec); inPlace == nil && moved == nil {
 			changes = append(changes, fmt.Sprintf("service %s: the volume %s is no longer mounted at %s", spec.Annotations.Name, m.Source, m.Target))
 		}
 	}
 	return changes
 }
 
-// successorsOf returns the mount that a spec has at the path of an earlier one, and one with its volume. Both may be nil.
-func successorsOf(before *api.Mount, spec *api.ServiceSpec) (inPlace, moved *api.Mount) {
+// successorsOf returns the mount that a spec has at the path of an earlier one, and a new one with its volume. Both may be nil.
+func successorsOf(before *api.Mount, old, spec *api.ServiceSpec) (inPlace, moved *api.Mount) {
 	for _, m := range spec.Task.GetContainer().GetMounts() {
+		isSame := func(was *api.Mount) bool {
+			return was.GetSource() == m.GetSource() && path.Clean(was.GetTarget()) == path.Clean(m.GetTarget())
+		}
 		if path.Clean(m.GetTarget()) == path.Clean(before.Target) {
 			inPlace = m
-		} else if isVolume(m) && m.Source == before.Source {
+		} else if isVolume(m) && m.Source == before.Source && !slices.ContainsFunc(old.Task.GetContainer().GetMounts(), isSame) {
 			moved = m
 		}
 	}
