@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cli/display"
 	"holdfast/internal/model/orchestration/progress"
 	"holdfast/internal/model/orchestration/task"
+	"holdfast/internal/model/servicespec"
 	"holdfast/manager/state/store"
 )
 
@@ -114,4 +115,14 @@ func (j judge) hasEvidence(found *survey, at time.Time) bool {
 // hasFailedCanary reports whether a canary has just failed. That counts while the rollout is paused, too.
 func (r *rollout) hasFailedCanary(slots []*slot) bool {
 	return r.unpromoted && slices.ContainsFunc(slots, func(s *slot) bool { return !s.current.outdated && s.current.exitedUnexpectedly() })
+}
+
+// hasLateCrash reports whether a canary had crashed when it was told to stop, as an engine reports after an outage. Otherwise, it would
+// have ended as shut down.
+func (r *rollout) hasLateCrash(s *api.Service, slots []*slot) bool {
+	isLateCrash := func(t *draft) bool {
+		hasCrashed := !task.Wanted(t.Task) && t.Status.State == api.TaskState_FAILED
+		return hasCrashed && !store.Time(t.Meta.CreatedAt).Before(r.firstStarted) && servicespec.SameTasks(&t.Spec, &s.Spec.Task)
+	}
+	return r.unpromoted && slices.ContainsFunc(slots, func(one *slot) bool { return slices.ContainsFunc(one.tasks, isLateCrash) })
 }

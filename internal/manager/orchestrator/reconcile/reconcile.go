@@ -15,6 +15,9 @@ import (
 func Service(in Input) Result {
 	// Stage 1: group the tasks by their slots, and find the current and the outdated ones.
 	p := newPass(in)
+	if in.Service != nil && p.rollout.hasLateCrash(in.Service, p.slots.all) {
+		p.service.FailedCanary = servicespec.TaskDigest(&p.service.Spec.Task)
+	}
 
 	// Stages 2 to 6 change the drafts of the tasks and of the service.
 	switch {

@@ -187,6 +187,27 @@ func TestUpdateSaysWhatItWaitsFor(t *testing.T) {
 	})
 }
 
+// The canary crashes while the managers are away, and its engine reports that only after the task was taken away.
+func TestStopHidesNoCrashOfACanary(t *testing.T) {
+	for away, back := range map[string]string{"scale -d web=0": "scale -d web=3", "stop -d web": "start -d web"} {
+		t.Run(away, func(t *testing.T) {
+			timer := setting{kind: replicated, failureAction: "pause", canary: 1, promoteAfter: 20 * time.Second, startFirst: true}
+			after(t, timer, "", func(w *world) {
+				w.must("service update -d --image web:2-" + stumbles + " web")
+				time.Sleep(300 * time.Millisecond)
+				w.Manager.Stop()
+				time.Sleep(90 * time.Second)
+				w.Manager.Start()
+				w.must("service " + away)
+				time.Sleep(7 * time.Second)
+				w.must("service " + back)
+				time.Sleep(2 * time.Minute)
+				w.wantOutput("service inspect web", "", "a canary has failed")
+			})
+		})
+	}
+}
+
 // The docker CLI reports a paused update as the error of a scaling.
 func TestScalingEndsAPauseOnlyIfNoOldTaskIsLeft(t *testing.T) {
 	for text, staysPaused := range map[string]bool{
