@@ -23,7 +23,7 @@ type image struct {
 	Metadata              struct{ LastTagTime time.Time }
 	Identity              struct{ Pull []struct{} } // since API 1.53
 
-	onDisk       int64     // the size in the engine's list, which in containerd's store is more than Size
+	onDisk       int64     // the size in the engine's list, which in containerd's store can be more than Size
 	inContainerd bool      // it is in containerd's store, and not in the classic one
 	written      time.Time // when the classic store wrote its file, if that is known
 	hasContainer bool

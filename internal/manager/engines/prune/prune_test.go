@@ -195,6 +195,20 @@ func TestChangesDuringARemoval(t *testing.T) {
 	}
 }
 
+func TestSizesInContainerd(t *testing.T) {
+	// An image has 200 bytes of files, and 100 compressed. Half of it stays.
+	for engine, c := range map[string]struct{ size, shared int64 }{
+		"28":                       {size: 100, shared: 100},
+		"29":                       {size: 300, shared: 150},
+		"29, with its attestation": {size: 290, shared: 150},
+	} {
+		i := &image{Size: c.size, onDisk: 300, inContainerd: true}
+		if got := i.frees(min(c.shared, i.unpacked())); got != 150 {
+			t.Errorf("on Engine %s, it frees %d bytes", engine, got)
+		}
+	}
+}
+
 func TestSharedLayersCountOnce(t *testing.T) {
 	// A layer has as many bytes as its name has letters. The first image stays.
 	const base, libraries = "base", "libraries"

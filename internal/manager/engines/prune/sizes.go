@@ -54,10 +54,11 @@ func (s *Survey) describeRemoval(going []*image) (described []*holdfast.NodeImag
 	return described
 }
 
-// unpacked returns the size of an image's layers as files. containerd's store also keeps them compressed, and Size is that part.
+// unpacked returns the size of an image's layers as files. containerd's store also keeps them compressed, and Size is that part, which is
+// at most about half. Later releases of Engine 29 count both parts in Size and in the shared size, so that nothing is left to subtract.
 func (i *image) unpacked() int64 {
-	if i.inContainerd {
-		return max(i.onDisk-i.Size, 0)
+	if isCompressedPart := i.Size <= i.onDisk*2/3; i.inContainerd && isCompressedPart {
+		return i.onDisk - i.Size
 	}
 	return i.onDisk
 }
