@@ -7,7 +7,7 @@
 //
 // Neither Debian nor conda-forge has the dockerd of Engine 29. Build ./cmd/dockerd and ./cmd/docker-proxy in a checkout of moby/moby, with
 // the build tags no_libnftables and exclude_graphdriver_btrfs. That engine needs containerd 2, which is in Debian sid, and runc 1.4, which
-// is in conda-forge.
+// is in conda-forge. make test-engine runs only the short tests, which start no relay. To run all, set HOLDFAST_ENGINE_DIR for go test.
 //
 // # Scenarios
 //

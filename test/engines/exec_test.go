@@ -19,7 +19,11 @@ import (
 func TestExec(t *testing.T) {
 	prereq.Long(t)
 	t.Parallel()
-	s := newExecSite(t, 3, defaultEngine(), oldestEngine)
+	second := oldestEngine
+	if os.Getenv(engineDir) != "" { // Engine 29 has containerd's store, in which the same image has another ID
+		second = defaultEngine()
+	}
+	s := newExecSite(t, 3, defaultEngine(), second)
 	s.expect("head -c 3000000 /dev/urandom >data; mkdir -p tree/sub; echo leaf >tree/sub/leaf; ln -s sub/leaf tree/link", 0, "")
 	for i := range s.engines {
 		s.checkCommands(i)
