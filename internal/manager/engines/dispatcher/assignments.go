@@ -108,6 +108,12 @@ func (s *sentTask) isCurrent(t *api.Task) bool {
 
 func (s *sentTask) waits() bool { return s.awaitsDriver || s.awaitsMount }
 
+// isBeingPrepared reports whether the engine still prepares a task that it got as held. Its release must wait, because any change to a
+// task interrupts the engine's work on it, and an engine with containerd's image store then rejects the task. s may be nil.
+func (s *sentTask) isBeingPrepared(t *api.Task) bool {
+	return s != nil && !s.released && task.Wanted(t) && t.Status.State < api.TaskState_READY
+}
+
 func newAssigned(node string, task func(*holdfast.TaskReport), volume func(*holdfast.VolumeReport)) *assigned {
 	a := &assigned{
 		node: node, report: task, tasks: map[string]*sentTask{}, mounts: mounts{node: node, report: volume, all: map[string]*mount{}},
@@ -250,7 +256,7 @@ func (a *assigned) look(tx store.ReadTx, t *api.Task, c *api.Cluster) (*api.Task
 		return nil, nil, nil
 	}
 	out = withSupervisor(withSecretValues(tx, out))
-	if s.waits() { // the engine can pull the image meanwhile, and keeps a container that it has
+	if s.waits() || a.tasks[t.ID].isBeingPrepared(t) { // the engine can pull the image meanwhile, and keeps a container that it has
 		out.DesiredState = api.TaskState_READY
 	}
 	s.released = !task.Held(out)

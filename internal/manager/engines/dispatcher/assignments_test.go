@@ -43,6 +43,48 @@ func TestSlotStateIsNotSent(t *testing.T) {
 	})
 }
 
+// An engine interrupts its work on a task for any change to it. With containerd's image store, it then rejects the task.
+func TestReleaseAwaitsPreparation(t *testing.T) {
+	for name, c := range map[string]struct {
+		desired, reported api.TaskState
+		want              string
+	}{
+		"it is being prepared": {api.TaskState_RUNNING, api.TaskState_PREPARING, "READY"},
+		"a job":                {api.TaskState_COMPLETE, api.TaskState_PREPARING, "READY"},
+		"it is prepared":       {api.TaskState_RUNNING, api.TaskState_READY, "RUNNING"},
+		"it is to stop":        {api.TaskState_SHUTDOWN, api.TaskState_PREPARING, "SHUTDOWN"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFixture(t)
+				w := f.join("n")
+				w.begin()
+				go w.beat()
+				f.assign("t", "n")
+				f.change("t", func(t *api.Task) { t.DesiredState = api.TaskState_READY })
+				s := w.assignments()
+				w.apply(s)
+
+				w.report("t", c.reported)
+				time.Sleep(time.Second)
+				f.change("t", func(t *api.Task) { t.DesiredState = c.desired })
+				f.assign("later", "n")
+				for w.has["task later"] == "" {
+					w.apply(s)
+				}
+				if got := w.has["task t"]; got != c.want {
+					t.Fatalf("the engine has the task as %s, want %s", got, c.want)
+				}
+
+				w.report("t", api.TaskState_READY)
+				for w.has["task t"] != c.desired.String() {
+					w.apply(s)
+				}
+			})
+		})
+	}
+}
+
 // The worker accepts 4 MiB in a message. The first must have all tasks, and no task may come before a secret that it needs to start.
 func TestAssignmentsInParts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

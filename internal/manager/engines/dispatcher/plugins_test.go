@@ -39,6 +39,8 @@ func TestSecretWithDriver(t *testing.T) {
 		f.change("held", func(t *api.Task) { t.DesiredState = api.TaskState_READY })
 		f.change("runs", func(t *api.Task) { t.Status.State = api.TaskState_RUNNING })
 		s := w.assignments()
+		w.apply(s)
+		w.report("new", api.TaskState_READY)
 		for w.has["task new"] != "RUNNING" {
 			w.apply(s)
 		}
@@ -53,6 +55,7 @@ func TestSecretWithDriver(t *testing.T) {
 		if got := f.task("slow").Status.Message; got != "waiting for the secret slow from the driver vault" {
 			t.Errorf("the task with the slow driver says %q", got)
 		}
+		w.report("slow", api.TaskState_READY)
 		close(answer)
 		f.change("new", func(t *api.Task) { t.Status.State = api.TaskState_COMPLETE })
 		for w.has["secret s-slow.slow"] != "for slow" || w.has["task slow"] != "RUNNING" || w.has["secret s-new.new"] != "" {

@@ -61,6 +61,9 @@ func (e *pluginEngine) follow(t *testing.T, w *worker, stream api.Dispatcher_Ass
 				e.mountedAt = time.Now().Add(time.Second)
 			}
 			one := c.Assignment.GetTask()
+			if one.GetDesiredState() == api.TaskState_READY {
+				w.report(one.ID, api.TaskState_READY)
+			}
 			if one.GetDesiredState() != api.TaskState_RUNNING || e.started[one.ID] {
 				continue
 			}
@@ -175,6 +178,7 @@ func TestTaskFromABackupWaitsForTheOtherNodes(t *testing.T) {
 		f.assignWithVolume("t", api.TaskState_RUNNING)
 		s := w.assignments()
 		w.apply(s)
+		w.report("t", api.TaskState_READY)
 		time.Sleep(time.Minute)
 		heardAt := time.Now()
 		f.update(func(tx *store.Tx) error {

@@ -25,7 +25,9 @@ func isMereStep(tx store.ReadTx, s *api.Service, t *api.Task, status *api.TaskSt
 		return false
 	}
 
-	if progress.IsUnfinished(s.UpdateStatus) || mayMissDeadline(s, t) || len(t.Volumes) > 0 {
+	wasHeld := t.SlotState.GetNextStart().Compare(t.AssignedAt) > 0
+	awaitsRelease := wasHeld && status.State == api.TaskState_READY // see isBeingPrepared
+	if awaitsRelease || progress.IsUnfinished(s.UpdateStatus) || mayMissDeadline(s, t) || len(t.Volumes) > 0 {
 		return false
 	}
 	return status.State != api.TaskState_STARTING || !isStartAwaited(tx, s, t)

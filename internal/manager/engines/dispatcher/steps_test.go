@@ -36,6 +36,10 @@ func TestStepsOfManyTasks(t *testing.T) {
 		"a cluster volume":      {change: func(s *scene) { s.task.Volumes = []*api.VolumeAttachment{{ID: "v"}} }},
 		"no restarts":           {change: func(s *scene) { s.task.Spec.Restart = &api.RestartPolicy{} }},
 		"a dependent":           {change: func(s *scene) { s.other.Spec.DependsOn = []*api.Dependency{{Service: "web"}} }},
+		"an early release": {change: func(s *scene) {
+			s.task.AssignedAt, s.task.SlotState = &types.Timestamp{Seconds: 1}, &api.SlotState{NextStart: &types.Timestamp{Seconds: 2}}
+			s.status.State = api.TaskState_READY
+		}},
 		"a health check": {change: func(s *scene) {
 			check := &api.HealthConfig{Test: []string{"CMD", "true"}}
 			s.task.Spec.Runtime = &api.TaskSpec_Container{Container: &api.ContainerSpec{Healthcheck: check}}
