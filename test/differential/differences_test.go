@@ -82,6 +82,14 @@ func inRestarts() []difference {
 			return c.swarm[world.Copies] == "2" && c.ours[world.Copies] == "1" && c.stopTime() > 0 && stopsFirst,
 				bounds{world.Copies: is("1"), world.StartedAt: wait, world.UpdatedAt: wait}
 		}},
+		{"starts-when-prepared", explanation{
+			when:  "A task's wait ends while its engine is still preparing it.",
+			swarm: "Interrupts the engine, which may reject the task if it uses containerd's image store.",
+			ours:  "Starts the task once the engine has reported it as ready.",
+		}, func(c *situation) (bool, bounds) {
+			wait := later(len(words(c.ours[world.StartedAt]))) // a report and its answer take a tick here
+			return c.has("rollback") && c.image().Pull > c.stopTime(), bounds{world.StartedAt: wait, world.EndedAt: wait, world.UpdatedAt: wait}
+		}},
 		{"restart-on-a-paused-node", explanation{
 			when:  "A task of a global service ends on a paused node.",
 			swarm: "Sets the desired state of the task to `shutdown` immediately.",
@@ -202,8 +210,9 @@ func inMoves() []difference {
 			swarm: "Rejects the tasks, and applies the restart policy.",
 			ours:  "Shuts the tasks down, and replaces them immediately.",
 		}, func(c *situation) (bool, bounds) {
-			evicts := c.has("label") && !c.has("exit") && len(c.spec.Task.Placement.Constraints) > 0
-			return evicts, bounds{world.History: renamed("shutdown/shutdown", "shutdown/rejected"), world.StartedAt: earlier(c.restartDelay())}
+			return c.evicts(), bounds{
+				world.History: renamed("shutdown/shutdown", "shutdown/rejected"), world.StartedAt: earlier(c.restartDelay()),
+			}
 		}},
 		{"start-deadline", explanation{
 			when:  "The image pull of a task with `--start-deadline` hangs.",
@@ -234,7 +243,7 @@ func inMoves() []difference {
 			if n := c.onOneNode(); c.has("start") && c.before.has("kill") { // each needs a new container there
 				b.and(moreRuns(n)).and(bounds{world.Available: less(n)})
 			}
-			return true, b
+			return true, b.and(awayFromHome(c))
 		}},
 		{"only-writer-stops-first", explanation{
 			when:  "A start-first update replaces the only task that writes to a local volume.",
@@ -242,12 +251,49 @@ func inMoves() []difference {
 			ours:  "[Stops the old task first](orchestration.md#one-writer).",
 		}, func(c *situation) (bool, bounds) {
 			wait := c.slots()*(c.stopTime()+c.startTime()+1) + c.monitor()
-			return c.hasVolume() && c.startsFirst() && c.updates(), bounds{
+			if !c.hasVolume() || !c.startsFirst() || !c.updates() {
+				return false, nil
+			}
+
+			b := bounds{
 				world.Copies: is("1"), world.Available: less(c.slots()),
 				world.StartedAt: later(wait), world.EndedAt: shifted(-wait, wait), world.UpdatedAt: shifted(-wait, wait),
 			}
+			if c.updateFails() && c.rollsBack() && c.lostSlots() > 0 { // each starts the new task, and the old one again
+				lost := c.lostSlots()
+				twice := func(ours, _ []string) bool { return len(ours) == 2*lost }
+				b[world.Starts], b[world.StartedAt], b[world.EndedAt] = having(lost, "2", 0), twice, twice
+				b[world.History] = renamed("shutdown/shutdown", "shutdown/failed")
+			}
+			if c.failsSoon() && !c.updateFails() && c.restarts(api.RestartPolicy_NONE) { // the update continues, and those slots stay down
+				left := c.slots() - c.onlyWriters()
+				b[world.Containers] = having(left, c.before.spec.Task.GetContainer().Image, 0)
+				b[world.Tasks] = having(left, "running/running", 0)
+			}
+			return true, b
 		}},
 	}
+}
+
+// awayFromHome returns what may differ while slots wait for a node that they may not use, and when they return to it.
+func awayFromHome(c *situation) bounds {
+	n := c.onOneNode()
+	pending := func(ours, swarm []string) bool {
+		waiting := len(ours) - len(slices.DeleteFunc(slices.Clone(ours), func(word string) bool { return word == "running/pending" }))
+		return waiting <= n && renamed("running/pending", "running/running")(ours, swarm)
+	}
+
+	switch {
+	case c.has("drain") || c.evicts():
+		return bounds{world.Containers: shorter(n), world.Starts: less(n), world.StartedAt: shorter(n), world.Tasks: pending}
+	case c.has("remove-node") && c.before.losesNode(): // Swarm has replaced the tasks a period earlier
+		return bounds{world.Available: less(n), world.Created: more(n), world.Tasks: pending}
+	case c.has("activate") && c.before.has("drain"):
+		return bounds{
+			world.Available: less(n), world.Starts: more(n), world.StartedAt: longer(n), world.Spread: is(c.before.before.spreadAtEnd()),
+		}
+	}
+	return nil
 }
 
 func inJobs() []difference {

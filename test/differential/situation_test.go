@@ -126,12 +126,25 @@ func (c *situation) failedSlots() int {
 }
 
 // lostSlots returns how many of those lose their old container. That needs a new one that is prepared. With start-first, it must also run
-// before it fails.
+// before it fails, unless the old one is an only writer.
 func (c *situation) lostSlots() int {
-	if c.image().Missing || c.startsFirst() && c.image().Health > c.image().Run {
+	switch {
+	case c.image().Missing:
 		return 0
+	case c.startsFirst() && c.image().Health > c.image().Run:
+		return min(c.onlyWriters(), c.failedSlots())
 	}
 	return c.failedSlots()
+}
+
+// onlyWriters returns how many containers had a node's volume to themselves when the period began.
+func (c *situation) onlyWriters() (n int) {
+	for _, onNode := range words(c.before.spreadAtEnd()) {
+		if c.hasVolume() && onNode == "1" {
+			n++
+		}
+	}
+	return n
 }
 
 // keptOldTasks reports whether the period follows an update to a missing image, in which only Swarm has lost tasks.
@@ -212,6 +225,11 @@ func (c *situation) scalesDown() bool {
 // losesNode reports whether a node falls silent, and is not back at the end of the period.
 func (c *situation) losesNode() bool {
 	return c != nil && c.count("cut", "kill", "stop") > c.count("heal", "start")
+}
+
+// evicts reports whether a node may have ceased to meet the constraints.
+func (c *situation) evicts() bool {
+	return c.has("label") && !c.has("exit") && len(c.spec.Task.Placement.Constraints) > 0
 }
 
 func (c *situation) waitsForNode() bool {

@@ -69,10 +69,10 @@ func forWorkingCopies() []tradeOff {
 			name: "start-first-keeps-the-old-task",
 			gain: "An old task serves until a new one is healthy, where Swarm gives it up after a failure.",
 			cost: "The slot keeps the old version if the new task needs the old one to stop, or if the restart condition `none` allows no " +
-				"second attempt.",
+				"second attempt. If replicas share a volume, each attempt writes to it too.",
 			example: "image v2 fails-once\ncreate web health-check restart-condition=none update-order=start-first " +
 				"update-failure-action=continue\nobserve 10s\nupdate web image=v2\nobserve 1m",
-			loses: []rule{endsUpdated},
+			loses: []rule{endsUpdated, sharesNoLonger},
 			applies: func(c contest) bool {
 				keptOldTask := c.soFar(func(c contest) bool { return c.updates() && c.ours.HealthyTasks() > c.ours.Healthy[c.imageName()] })
 				continues := c.spec.Update.GetFailureAction() == api.UpdateConfig_CONTINUE
