@@ -38,6 +38,9 @@ func errorDifferences() []difference {
 		{atManagerd, at(`^error .*\.prefix$`), values(`.*`, `""`)},
 		{atManagerd, at(`^error second (init|join) \.message$`), sameUpTo("already part of a swarm.")},
 		{atManagerd, at(`^error unknown network of a service status$`), values(`404|500`, `400`)},
+		// A managerd keeps the errors of Engine 28, which 29 has reworded.
+		{atManagerd, at(`^error logs without a stream `), values(`400|"must specify at least one.*`, `500|"Bad parameters: you must choose.*`)},
+		{atManagerd, at(`^error no subnet \.message$`), sameUpTo("invalid network config:")},
 		{atManagerd, at(`^error last manager `), values(`.*`, ``)}, // it is not provoked, because it would succeed
 	}
 }
@@ -58,7 +61,8 @@ func objectDifferences() []difference {
 		{"", at(`\[job#1\]\.Slot$`), values(``, `1`)},
 		{"", at(`/job\?insertDefaults=true \.Spec\.(Update|Rollback)Config\.`), values(`.*`, ``)},
 		{"", at(`\.NetworksAttachments\[\d\]\.Network\.(CreatedAt|UpdatedAt|Version)`), values(`.*`, `"(0001|1970)-.*|map\[\]|`)},
-		{atManagerd, at(`^GET /networks.*\.(Labels|Containers)$`), values(`<nil>`, `map\[\]`)},
+		{atManagerd, at(`^GET /networks.*\.(Labels|Containers)$`), values(`<nil>|`, `map\[\]`)},
+		{atEngine, at(`^GET /networks/\w+ \.Status\.IPAM\.`), values(`\d+`, ``)},
 		// An engine drops these options before its manager sees them.
 		{atManagerd, at(`\.Mounts\[0\]\.(Consistency|BindOptions\.(CreateMountpoint|Propagation))$`), values(``, `.+`)},
 	}
