@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 
 	"holdfast/test/testcluster"
@@ -17,6 +15,7 @@ type bed struct {
 	site     *site
 	managers *managers
 	version  int // the major version of the engines
+	minor    int
 }
 
 // newBed starts a manager and three engines. The image app:2 differs from app:1 by the file /seed/which.
@@ -56,12 +55,11 @@ func newPluginBed(t *testing.T) *bed {
 
 func bedOf(t *testing.T, s *site, m *managers) *bed {
 	t.Helper()
-	major, _, _ := strings.Cut(s.engines[0].must("version", "--format", "{{.Server.Version}}"), ".")
-	version, err := strconv.Atoi(major)
-	if err != nil {
+	b := &bed{site: s, managers: m}
+	if _, err := fmt.Sscanf(s.engines[0].must("version", "--format", "{{.Server.Version}}"), "%d.%d", &b.version, &b.minor); err != nil {
 		t.Fatal(err)
 	}
-	return &bed{s, m, version}
+	return b
 }
 
 // writeWhich makes a directory whose file "which" has the directory's name.

@@ -52,11 +52,17 @@ func (x *trial) clientFinds(alias string, want bool) {
 }
 
 func aliasSettings() []settingGroup {
+	mended := [2]int{29, 5}
 	return []settingGroup{
 		one("alias", setting{
 			fields: "task.networks.aliases", warns: onChange("the new alias two will not resolve|the removed alias one will keep resolving"),
-			set: func(x *trial) { x.withAlias(); x.spec.Update.Parallelism = 1 },
+			set: func(x *trial) { x.withAlias(); x.spec.Update.Parallelism = 1 }, mended: mended,
 			check: func(x *trial) {
+				if x.hasMended(mended) {
+					x.clientFinds(x.word(), true)
+					x.clientFinds(pick(x, "two", "one"), false)
+					return
+				}
 				if x.clientFinds("one", true); !x.changed {
 					return
 				}

@@ -27,6 +27,7 @@ type setting struct {
 	refused [2]string // by round: a part of the error, if the managers must refuse the spec
 	since   int       // engines before this version must ignore the field, and the user must be warned
 	needs   int       // engines before this version must get no task with the field
+	mended  [2]int    // from this major and minor version on, engines need none of the warnings
 	unseen  string    // why the effect may not be visible on this machine. check then follows the field as far as it can.
 }
 
@@ -217,6 +218,11 @@ func (g settingGroup) apply(x *trial, row setting) {
 	}
 }
 
+// hasMended reports whether the engines have reached a version, unless that is zero.
+func (b *bed) hasMended(since [2]int) bool {
+	return since[0] > 0 && slices.Compare([]int{b.version, b.minor}, since[:]) >= 0
+}
+
 // checkWarnings compares the warnings of a round with those of the rows. It returns the engine versions that warnings ask for.
 func (g settingGroup) checkWarnings(x *trial, round int) (versions []int) {
 	rest := slices.Clone(x.warnings)
@@ -227,7 +233,7 @@ func (g settingGroup) checkWarnings(x *trial, round int) (versions []int) {
 	}
 	for _, row := range g.rows {
 		for part := range strings.SplitSeq(row.warns[round], "|") {
-			if part != "" && !take(part) {
+			if part != "" && !x.hasMended(row.mended) && !take(part) {
 				x.t.Errorf("%s: no warning in round %d says %q: %q", row.fields, round+1, part, x.warnings)
 			}
 		}

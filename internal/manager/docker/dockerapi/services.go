@@ -162,7 +162,7 @@ func (s *Server) updateService(ctx context.Context, q *request) error {
 	warnings := s.warnings(ctx, &old.Spec, &updated.Service.Spec)
 	if r.Spec != nil { // a rollback returns to what engines have kept
 		tasks := s.client.Tasks(ctx, &api.ListTasksRequest_Filters{ServiceIDs: []string{old.ID}})
-		warnings = append(warnings, specwarn.Aliases(&old.Spec, &updated.Service.Spec)...)
+		warnings = append(warnings, specwarn.Aliases(&old.Spec, &updated.Service.Spec, s.client.Nodes(ctx, nil))...)
 		warnings = append(warnings, specwarn.Changes(&old.Spec, &updated.Service.Spec, tasks)...)
 	}
 	return q.reply(http.StatusOK, swarm.ServiceUpdateResponse{Warnings: warnings})

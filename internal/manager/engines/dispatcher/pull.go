@@ -1,11 +1,11 @@
 package dispatcher
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"holdfast/api"
+	"holdfast/internal/model/orchestration/task"
 	"holdfast/manager/state/store"
 )
 
@@ -20,7 +20,7 @@ func rejectFailedPull(tx store.ReadTx, t *api.Task, reported *api.TaskStatus) *a
 	if !isPreparing || !isPullError(reported.Err) {
 		return reported
 	}
-	if !reportsPullErrors(store.Nodes.Get(tx, t.NodeID).GetDescription().GetEngine().GetEngineVersion()) {
+	if task.HasEngineBefore(store.Nodes.Get(tx, t.NodeID), 29, 6) { // it never reports the error of a pull
 		return reported
 	}
 
@@ -50,15 +50,4 @@ func isPullError(text string) bool {
 		"net/http: ", "http2: ", // the classic image store names no URL if the server of a layer does not answer
 	}
 	return slices.ContainsFunc(ofPulls, has) && !slices.ContainsFunc(ofPlugins, has)
-}
-
-// reportsPullErrors reports whether an engine has version 29.6 or later. A build without a version number counts as a recent one.
-func reportsPullErrors(version string) bool {
-	const sinceMajor, sinceMinor = 29, 6
-
-	var major, minor int
-	if _, err := fmt.Sscanf(strings.TrimPrefix(version, "v"), "%d.%d", &major, &minor); err != nil {
-		return true
-	}
-	return major > sinceMajor || (major == sinceMajor && minor >= sinceMinor)
 }

@@ -34,11 +34,11 @@ func Changes(old, spec *api.ServiceSpec, tasks iter.Seq2[*api.Task, error]) []st
 	return all
 }
 
-// Aliases describes the changed aliases of a virtual IP that have no effect. An engine adds them to its DNS server with the first task of
-// the service in a network, and removes those of the last task. It ignores the aliases of all tasks in between.
+// Aliases describes the changed aliases of a virtual IP that have no effect. An engine before 29.5 adds them to its DNS server with the
+// first task of the service in a network, and removes those of the last task. It ignores the aliases of all tasks in between.
 //
 // The specs are as for Changes.
-func Aliases(old, spec *api.ServiceSpec) (all []string) {
+func Aliases(old, spec *api.ServiceSpec, nodes iter.Seq2[*api.Node, error]) (all []string) {
 	if old == nil {
 		return nil
 	}
@@ -53,6 +53,10 @@ func Aliases(old, spec *api.ServiceSpec) (all []string) {
 			added, removed = append(added, without(now, before)...), append(removed, without(before, now)...)
 		}
 	}
+	if len(added)+len(removed) == 0 || allFollowAliases(nodes) {
+		return nil
+	}
+
 	for _, alias := range slices.Compact(slices.Sorted(slices.Values(added))) {
 		all = append(all, fmt.Sprintf("the new alias %s will not resolve until all tasks have stopped; "+
 			"scale the service to 0 first, or use the endpoint mode dnsrr", alias))
@@ -62,6 +66,13 @@ func Aliases(old, spec *api.ServiceSpec) (all []string) {
 			"engines forget it only if you scale the service to 0 while it has the alias", alias))
 	}
 	return all
+}
+
+// allFollowAliases reports whether the engines are known to follow the aliases of each task. All of them count, since a client can run
+// anywhere.
+func allFollowAliases(nodes iter.Seq2[*api.Node, error]) bool {
+	engines, _, err := readEngines(nodes)
+	return err == nil && len(engines) > 0 && !slices.ContainsFunc(engines, func(n *api.Node) bool { return task.HasEngineBefore(n, 29, 5) })
 }
 
 // alwaysHasATask reports whether an update from one spec to another can go without a moment in which no task runs.

@@ -91,7 +91,7 @@ func TestChanges(t *testing.T) {
 		"a maximum and fewer tasks":  {nil, []edit{most(1), replicas(1)}, ""},
 	} {
 		old, spec := database(c.both), database(append([]edit{c.both}, c.changes...)...)
-		got := append(Aliases(old, spec), Changes(old, spec, listOf(running, running))...)
+		got := append(Aliases(old, spec, listOf(engine("a", "28.2.2"))), Changes(old, spec, listOf(running, running))...)
 		text := strings.Join(got, "\n")
 		if len(got) != min(len(c.want), 1) || !strings.HasPrefix(text, c.want) || strings.Contains(text, "hunter2") {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -99,13 +99,24 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestEngines(t *testing.T) {
-	engine := func(name, version string) *api.Node {
-		return &api.Node{
-			Description: &api.NodeDescription{Hostname: name, Engine: &api.EngineDescription{EngineVersion: version}},
-			Status:      api.NodeStatus{State: api.NodeStatus_READY},
+func engine(name, version string) *api.Node {
+	return &api.Node{
+		Description: &api.NodeDescription{Hostname: name, Engine: &api.EngineDescription{EngineVersion: version}},
+		Status:      api.NodeStatus{State: api.NodeStatus_READY},
+	}
+}
+
+func TestAliasesOnNewerEngines(t *testing.T) {
+	old, spec := database(), database()
+	spec.Task.Networks[0].Aliases = nil
+	for version, warnings := range map[string]int{"20.10.24": 1, "29.4.3": 1, "29.5.0": 0, "29.10.2": 0, "30.0.0": 0, "dev": 0} {
+		if got := Aliases(old, spec, listOf(engine("new", "29.9.3"), engine("other", version))); len(got) != warnings {
+			t.Errorf("with Engine %s, the warnings are %q", version, got)
 		}
 	}
+}
+
+func TestEngines(t *testing.T) {
 	nodes := listOf(engine("old", "20.10.24"), engine("recent", "26.1.5"), engine("new", "27.0.1"), engine("own", "dev"))
 	for constraint, want := range map[string]string{
 		"node.hostname!=none":   "the OOM score adjustment has no effect before Engine 27; upgrade the node old and 1 more, or add a constraint",

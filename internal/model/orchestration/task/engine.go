@@ -1,8 +1,8 @@
 package task
 
 import (
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"holdfast/api"
@@ -58,9 +58,12 @@ func IsTooOld(n *api.Node, t *api.TaskSpec) bool {
 	return slices.ContainsFunc(EssentialSettings(t), func(s NewerSetting) bool { return s.IsDroppedBy(n) })
 }
 
-// IsDroppedBy reports whether a node's engine is too old for the setting. A build without a version number counts as a recent one.
-func (s NewerSetting) IsDroppedBy(n *api.Node) bool {
-	major, _, _ := strings.Cut(n.Description.GetEngine().GetEngineVersion(), ".")
-	number, err := strconv.Atoi(strings.TrimPrefix(major, "v"))
-	return err == nil && number < s.Since
+// IsDroppedBy reports whether a node's engine is too old for the setting.
+func (s NewerSetting) IsDroppedBy(n *api.Node) bool { return HasEngineBefore(n, s.Since, 0) }
+
+// HasEngineBefore reports whether a node's engine is older than a version. A build without a version number counts as a recent one.
+func HasEngineBefore(n *api.Node, major, minor int) bool {
+	version := make([]int, 2)
+	read, _ := fmt.Sscanf(strings.TrimPrefix(n.GetDescription().GetEngine().GetEngineVersion(), "v"), "%d.%d", &version[0], &version[1])
+	return read == len(version) && slices.Compare(version, []int{major, minor}) < 0
 }

@@ -230,7 +230,7 @@ func (o *updateOptions) questions(
 	}
 	change := switchoff.Change{Before: &s.Spec, After: planned}
 	return []command.Question{
-		keptBuild, switchoff.Question(ctx, c, change), switchoff.AliasQuestion(change), volumecheck.Question(replaced),
+		keptBuild, switchoff.Question(ctx, c, change), switchoff.AliasQuestion(ctx, c, change), volumecheck.Question(replaced),
 	}, nil
 }
 

@@ -68,7 +68,7 @@ func (o *deployOptions) questions(
 		unstuck(changes),
 		stopped,
 		movesToHost(changes),
-		switchoff.AliasQuestion(changes...),
+		switchoff.AliasQuestion(ctx, c, changes...),
 		collisions(planned),
 		undoneRotations(planned),
 	}, nil

@@ -41,10 +41,10 @@ func (change Change) switchesOff(ctx context.Context, c *client.Client) bool {
 }
 
 // AliasQuestion asks about the changes of aliases that would have no effect. Both specs of a change must name their networks alike.
-func AliasQuestion(changes ...Change) command.Question {
+func AliasQuestion(ctx context.Context, c *client.Client, changes ...Change) command.Question {
 	q := command.Question{Name: AskAlias, Prompt: "Store the aliases anyway?"}
 	for _, change := range changes {
-		for _, stale := range specwarn.Aliases(change.Before, change.After) {
+		for _, stale := range specwarn.Aliases(change.Before, change.After, c.Nodes(ctx, nil)) {
 			q.Causes = append(q.Causes, "service "+change.After.Annotations.Name+": "+stale)
 		}
 	}
