@@ -1,6 +1,7 @@
 package orchestrator_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -184,4 +185,49 @@ func TestFirstTasksAreWatched(t *testing.T) {
 			t.Errorf("%s, %v", got, w.status("web"))
 		}
 	})
+}
+
+// A node may run a task that it would not get again, because its engine has lost a plugin, or because an earlier release placed it there.
+func TestUpdateKeepsATaskThatItsEngineCouldNotStartAgain(t *testing.T) {
+	secure := func(s *api.ServiceSpec) { s.Task.GetContainer().Privileges = &api.Privileges{NoNewPrivileges: true} }
+	global := func(s *api.ServiceSpec) { secure(s); s.Mode = &api.ServiceSpec_Global{Global: &api.GlobalService{}} }
+	logged := func(s *api.ServiceSpec) { s.Task.LogDriver = &api.Driver{Name: "loki"} }
+	for name, c := range map[string]struct {
+		spec   func(*api.ServiceSpec)
+		engine api.EngineDescription
+	}{
+		"an old engine":           {secure, api.EngineDescription{EngineVersion: "20.10.24"}},
+		"that of a global task":   {global, api.EngineDescription{EngineVersion: "20.10.24"}},
+		"a plugin that is absent": {logged, api.EngineDescription{Plugins: []*api.PluginDescription{{Type: "Log", Name: "local"}}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, "a")
+				running := func() (images []string) {
+					tasks, _ := store.Tasks.FindAll(w.store.Root(), store.All())
+					for _, one := range tasks {
+						if one.Status.State == api.TaskState_RUNNING {
+							images = append(images, one.Spec.GetContainer().Image)
+						}
+					}
+					return images
+				}
+				w.service("web", c.spec)
+				w.pass(time.Minute)
+
+				w.node("a", func(n *api.Node) { n.Description.Engine = &c.engine })
+				w.change("web", image("app:2"))
+				w.pass(time.Minute)
+				if got := running(); !slices.Equal(got, []string{"app:1"}) {
+					t.Fatalf("while the update waits, the running tasks have the images %q", got)
+				}
+
+				w.node("a", func(n *api.Node) { n.Description.Engine = nil })
+				w.pass(time.Minute)
+				if got := running(); !slices.Equal(got, []string{"app:2"}) {
+					t.Errorf("once the engine is fit, the running tasks have the images %q", got)
+				}
+			})
+		})
+	}
 }

@@ -94,18 +94,26 @@ func (h *host) unfit(d *demand) refusal {
 	if why := d.avoids[h.id]; why != nil {
 		return refusal(why.Code).with(why.Argument)
 	}
+	if why := d.missesIn(h.node.Node); why != accepted {
+		return why
+	}
+	_, why := d.volumes.on(h)
+	return why
+}
+
+// missesIn returns which feature or plugin a task needs that the engine of a node lacks.
+func (d *demand) missesIn(n *api.Node) refusal {
 	for _, s := range d.settings {
-		if s.IsDroppedBy(h.node.Node) {
+		if s.IsDroppedBy(n) {
 			return refusal(taskreason.OldEngine).with(strconv.Itoa(s.Since) + " " + s.Name)
 		}
 	}
 	for _, p := range d.plugins {
-		if !hasPlugin(h.node.Description.GetEngine(), p) {
+		if !hasPlugin(n.Description.GetEngine(), p) {
 			return refusal(taskreason.Plugin).with(strings.ToLower(p.kind) + " " + p.name)
 		}
 	}
-	_, why := d.volumes.on(h)
-	return why
+	return accepted
 }
 
 // lacks returns what a node has too little of for a task, beside what is taken.

@@ -100,11 +100,12 @@ func (b *Balance) asksForTheSame(s *api.Service, old *api.Task, now time.Time) b
 	return sameVolumes && b.view.demandOf(s, old).shape == b.view.demandOf(s, successorOf(s, old)).shape
 }
 
-// takesItsPlace reports whether a successor needs exactly what an old task gives back.
+// takesItsPlace reports whether a successor needs exactly what an old task gives back. A task that runs does not prove that its engine
+// could start it again: a plugin may be gone, or an earlier release may have placed it.
 func (b *Balance) takesItsPlace(s *api.Service, old *api.Task, now time.Time) bool {
 	n := store.Nodes.Get(b.tx, old.NodeID)
 	takesTasks := n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
-	return takesTasks && task.OnNode(old) && b.asksForTheSame(s, old, now)
+	return takesTasks && task.OnNode(old) && b.asksForTheSame(s, old, now) && b.view.demandOf(s, old).missesIn(n) == accepted
 }
 
 // successionOf returns the succession from one task to another. isPossible is false if the latter lacks a cluster volume.

@@ -29,7 +29,8 @@ type guard struct {
 // A handover whose successor already runs always finishes, so that no two writers remain. Otherwise, all of this must hold:
 //
 //   - The update is neither paused nor failed. A pull may end long after its slot has had its turn.
-//   - The successor can run somewhere once the old task is gone. A global task has only one node, and stops in any case.
+//   - The successor can run somewhere once the old task is gone. A global task has only one node, and stops in any case, unless that
+//     node's engine is too old for the successor.
 //   - The slots that are down because of updates stay within the parallelism, however often the spec has changed since they went down.
 //     Failures that the update tolerates do not count. A change of the endpoint mode must stop all slots at once.
 //
@@ -55,7 +56,8 @@ func (g *guard) mayStop(s *slot, old, successor *draft) bool {
 		return false
 	}
 	hasNode := successor != nil && task.Assigned(successor.Task)
-	if !hasNode && !g.spec.isGlobal() && !g.successorFits(old) {
+	stopsAnyway := g.spec.isGlobal() && !task.IsTooOld(old.node, &g.spec.Task)
+	if !hasNode && !stopsAnyway && !g.successorFits(old) {
 		return false
 	}
 
