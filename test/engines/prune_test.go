@@ -46,10 +46,14 @@ func newPruneSite(t *testing.T) *pruneSite {
 	t.Helper()
 	machines := testcluster.NewMachines(t, 4)
 	s := &pruneSite{execSite: &execSite{dir: testcluster.ShortDir(t)}, registry: registrytest.New(), app: appLayer(t)}
+	recent := defaultEngine()
+	if recent == oldestEngine { // it has only one image store
+		recent = "dockerd"
+	}
 	s.engines = []*engine{
 		newEngineOf(t, machines[1], oldestEngine),
-		newEngineOf(t, machines[2], defaultEngine(), "--storage-driver=overlay2"),
-		newEngineOf(t, machines[3], defaultEngine(), "--feature=containerd-snapshotter=true"),
+		newEngineOf(t, machines[2], recent, "--storage-driver=overlay2"),
+		newEngineOf(t, machines[3], recent, "--feature=containerd-snapshotter=true"),
 	}
 	s.managers = newManagersWith(t, machines[:1], map[int][]string{0: {"--audit-log", s.auditLog(0)}})
 

@@ -22,8 +22,12 @@ func TestPageShowsWholeLogLines(t *testing.T) {
 	s.sees("#lines", "begin€")
 	s.until(`[...lines.querySelectorAll("p > :last-child")].every(line => /^(line \d+|begin€+…)$/.test(line.innerText))`)
 	file := s.page.Get("logs?service=web&download=1").HTML
+	long := "begin€+needle"
+	if defaultEngine() == oldestEngine { // its driver loses the newline of a long line, as docker logs shows too
+		long += `(line \d+)?`
+	}
 	for line := range strings.Lines(file) {
-		if !regexp.MustCompile(` (line \d+|begin€+needle)\n`).MatchString(line) {
+		if !regexp.MustCompile(` (line \d+|` + long + `)\n`).MatchString(line) {
 			t.Fatalf("the download has the line %.100q", line)
 		}
 	}
