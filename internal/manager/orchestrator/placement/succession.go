@@ -70,13 +70,25 @@ func withoutBlockedUpdates(all, fitting []succession) []succession {
 }
 
 // OnlyOldSpecFits reports whether a successor of a task finds a node with that task's spec, and none with the service's present one.
+// A slot that must wait for one node is judged by what it will find there.
 func (b *Balance) OnlyOldSpecFits(s *api.Service, old *api.Task, now time.Time) bool {
-	if b.asksForTheSame(s, old, now) || b.SuccessorFits(s, old, now) || b.load(now) != nil {
+	if b.asksForTheSame(s, old, now) || b.load(now) != nil {
 		return false
 	}
 
 	again, isPossible := b.successionOf(s, old, old)
-	return isPossible && len(b.cluster.placeable([]succession{again})) == 1
+	if again.only != nil && again.only.isEngine() {
+		defer again.only.supposeAvailable()()
+	}
+	return isPossible && !b.SuccessorFits(s, old, now) && len(b.cluster.placeable([]succession{again})) == 1
+}
+
+// supposeAvailable lets an engine take tasks until undo is called, even if it is down, drained or paused.
+func (h *host) supposeAvailable() (undo func()) {
+	actual, supposed := h.node.Node, *h.node.Node
+	supposed.Status.State, supposed.Spec.Availability = api.NodeStatus_READY, api.NodeSpec_ACTIVE
+	h.node.Node = &supposed
+	return func() { h.node.Node = actual }
 }
 
 func successorOf(s *api.Service, old *api.Task) *api.Task {

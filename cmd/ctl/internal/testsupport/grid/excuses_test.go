@@ -21,7 +21,6 @@ const (
 	verdicts         section = "orchestration.md: Verdicts"
 	rollingUpdates   section = "orchestration.md: Rolling updates"
 	oldTasks         section = "orchestration.md: When old tasks stop"
-	data             section = "orchestration.md: Data"
 	failedUpdates    section = "orchestration.md: When an update fails"
 	serviceRollbacks section = "orchestration.md: Rollbacks of services"
 	pausedUpdates    section = "orchestration.md: Paused and waiting updates"
@@ -107,9 +106,6 @@ func limitsOfUpdates() []cause {
 			isResumed := v.of.phase == recovery && v.of.kind == labels
 			costsOneTask := len(v.healthy(v.settled[recovery])) == len(v.healthy(v.of.began))-1
 			return v.wrong == spreads && isResumed && v.story.second == "cut" && costsOneTask
-		}},
-		{"limit: a slot that waits for its home gets the newest spec, even if that will not fit there", data, func(v violation) bool {
-			return v.wrong == staysDown && v.story.program == "large" && v.story.second == "drain"
 		}},
 	}
 }

@@ -122,5 +122,7 @@ func regressions() []string {
 		"volume/atomic/nopull/200ms/cut/docker-revert",
 		// A deployment advised a promotion, and did not say that the canary had crashed.
 		"canary/deploy/falter/3s/pause/again",
+		// A slot returned to its drained home with a spec that did not fit there, instead of the one that had run.
+		"volume/update/huge/6s/drain/none",
 	}
 }
