@@ -28,7 +28,7 @@ type explanation struct {
 // differences returns the list of all intended differences.
 func differences() []difference {
 	return slices.Concat(inRestarts(), inHistory(), inUpdates(), inStopFirstUpdates(), inStartFirstUpdates(), inUpdateStatus(),
-		inFailedUpdates(), inStatusAfterFailures(), inHeldUpdates(), inNodeLoss(), inMoves(), inJobs())
+		inFailedUpdates(), inStatusAfterFailures(), inHeldUpdates(), inNodeLoss(), inMoves(), inData(), inJobs())
 }
 
 func inRestarts() []difference {
@@ -222,6 +222,11 @@ func inMoves() []difference {
 			deadline := int(c.spec.StartDeadline.GetSeconds())
 			return deadline > 0 && c.image().Pull > deadline, bounds{world.Created: exactly(1 + c.seconds()/max(1, deadline))}
 		}},
+	}
+}
+
+func inData() []difference {
+	return []difference{
 		{"stays-with-its-volume", explanation{
 			when:  "A slot has a local named volume.",
 			swarm: "May move the slot away from its data.",
