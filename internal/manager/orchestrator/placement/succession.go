@@ -70,7 +70,7 @@ func withoutBlockedUpdates(all, fitting []succession) []succession {
 }
 
 // OnlyOldSpecFits reports whether a successor of a task finds a node with that task's spec, and none with the service's present one.
-// A slot that must wait for one node is judged by what it will find there.
+// If the slot is bound to one node, that node counts as available, because the slot waits for it.
 func (b *Balance) OnlyOldSpecFits(s *api.Service, old *api.Task, now time.Time) bool {
 	if b.asksForTheSame(s, old, now) || b.load(now) != nil {
 		return false

@@ -117,8 +117,8 @@ func (r *rollout) hasFailedCanary(slots []*slot) bool {
 	return r.unpromoted && slices.ContainsFunc(slots, func(s *slot) bool { return !s.current.outdated && s.current.exitedUnexpectedly() })
 }
 
-// hasLateCrash reports whether a canary that is no longer wanted has crashed. After an outage, an engine may report a crash only once the
-// task has been told to stop. A task that stops on request does not end as failed.
+// hasLateCrash reports whether a canary that is no longer wanted has crashed. After an outage, the report of a crash may arrive only after
+// the task was told to stop. The state tells the two apart: a crash ends in FAILED, and a stop in SHUTDOWN.
 func (r *rollout) hasLateCrash(s *api.Service, slots []*slot) bool {
 	isLateCrash := func(t *draft) bool {
 		hasCrashed := !task.Wanted(t.Task) && t.Status.State == api.TaskState_FAILED
