@@ -27,7 +27,7 @@ func (d *deployment) follow(w *way, p *plan) error {
 	for _, name := range w.foreign {
 		delete(retried.paths, strings.ToLower(name))
 	}
-	wanted := d.wantedWithout(w.changes)
+	deployed, wanted := d.releases.deployed().Number, d.wantedWithout(w.changes)
 	for _, step := range []func() error{
 		func() error { return d.takeBack(wanted, p, &r, nil) },
 		func() error { return d.removeNetworksBesides(wanted) },
@@ -37,6 +37,11 @@ func (d *deployment) follow(w *way, p *plan) error {
 		if err := step(); err != nil {
 			return explainRollback(err, w.target.Number)
 		}
+	}
+
+	// No release was needed, because the changes were replaced by later ones that stay, such as a rotation.
+	if d.release == deployed && !d.isAutomatic() {
+		return d.nothingToTakeBack(w.target.Number)
 	}
 	d.compareWith(p, &r)
 	return nil

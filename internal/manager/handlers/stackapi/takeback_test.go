@@ -228,3 +228,25 @@ func TestRecordKeepsNoSecretsWithoutItsTarget(t *testing.T) {
 		return nil
 	})
 }
+
+// The newest release only catches up with a rotation, and the one before it has changed only the secret that was rotated.
+func TestRollbackThatWouldWriteNothingIsRefused(t *testing.T) {
+	f := withCluster(t)
+	deployKey := func(data string) {
+		r := version(1)
+		r.Secrets[0].Data = []byte(data)
+		f.deploy(r)
+	}
+	deployKey("first")
+	deployKey("second")
+	f.update(func(tx *store.Tx) error {
+		_, err := rules.RotateSecret(tx, f.secret("a_key").ID, []byte("third"))
+		return err
+	})
+	deployKey("third")
+
+	for _, dryRun := range []bool{true, false} {
+		_, err := f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a", DryRun: dryRun})
+		wantError(t, err, errkind.NotFound, "", "a rollback to release 1 would change nothing")
+	}
+}
