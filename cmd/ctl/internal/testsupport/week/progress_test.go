@@ -28,7 +28,8 @@ func (w *world) noteProgress(a *action) {
 		}
 		w.superseded[w.firstImage()] = w.firstImage() != a.before.image
 	}
-	if a.isRollback() || a.has("restore") || a.has("--atomic") || w.atomic {
+	resumesHidden := a.has("resume") && a.before.hidesUpdate
+	if a.isRollback() || a.has("restore") || a.has("--atomic") || w.atomic || resumesHidden {
 		clear(w.superseded)
 	}
 	delete(w.superseded, a.image)

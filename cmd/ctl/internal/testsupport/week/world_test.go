@@ -75,12 +75,14 @@ func (w *world) ctl(line, stdin string) outcome {
 type spec struct {
 	image, secretID string
 	replicas        int
+	hidesUpdate     bool // this is the spec from before a failed update, which Docker's clients see once the service was scaled
 }
 
 // inspect reads a service through Docker's API.
 func (w *world) inspect(name string) spec {
 	var s struct {
 		Spec struct {
+			Labels       map[string]string
 			Mode         struct{ Replicated struct{ Replicas int } }
 			TaskTemplate struct {
 				ContainerSpec struct {
@@ -95,6 +97,7 @@ func (w *world) inspect(name string) spec {
 	}
 	c := s.Spec.TaskTemplate.ContainerSpec
 	found := spec{image: c.Image, replicas: s.Spec.Mode.Replicated.Replicas}
+	_, found.hidesUpdate = s.Spec.Labels["holdfast-update-failed"]
 	for _, ref := range c.Secrets {
 		found.secretID = ref.SecretID
 	}
