@@ -195,6 +195,10 @@ func secondGuards() []mutant {
 			name: "scaling to zero promotes", file: "internal/manager/orchestrator/reconcile/judge.go",
 			condition: `progress.WantsNoTasks(j.service)`, value: false,
 		},
+		{
+			name: "a rollback takes nothing back", file: "internal/manager/handlers/stackapi/takeback.go",
+			condition: `d.release == deployed`, value: false,
+		},
 	}
 }
 
