@@ -249,4 +249,9 @@ func TestRollbackThatWouldWriteNothingIsRefused(t *testing.T) {
 		_, err := f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a", DryRun: dryRun})
 		wantError(t, err, errkind.NotFound, "", "a rollback to release 1 would change nothing")
 	}
+
+	must(f.Rollback(t.Context(), &holdfast.RollbackRequest{Name: "a", Number: 1})) // as the hint says
+	if got := string(f.secret("a_key").Spec.Data); got != "first" {
+		t.Errorf("the secret has the data %q", got)
+	}
 }
