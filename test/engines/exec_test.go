@@ -317,7 +317,7 @@ func BenchmarkExec(b *testing.B) {
 	compare("rate of copying 100 MB into the container, through another manager", upload/median(forwarded+"cp big web:/big"))
 	compare("rate of copying 100 MB out of the container", download/median(direct+"cp web:/big copy"))
 	compare("rate of copying 100 MB out of the container, through another manager", download/median(forwarded+"cp web:/big copy"))
-	table.Add("growth of the three managers' memory during these 20 copies", fmt.Sprintf("%.0f MiB", resident()-before))
+	table.Add("growth of the three managers' memory during these 20 copies", fmt.Sprintf("%d MiB", int(resident()-before)))
 	figures.Report(b, "exec", table)
 	b.ReportMetric(0, "ns/op")
 }

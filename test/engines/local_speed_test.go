@@ -45,24 +45,32 @@ func BenchmarkExecCopies(b *testing.B) {
 
 // compareWithTar returns the medians of three rounds, in each of which all commands take turns.
 func (s *dataSite) compareWithTar() (cells []string) {
-	took := func(command, cleanup string) float64 {
+	took := func(command, cleanup string, leftovers ...string) float64 {
 		s.expect("mkdir -p out; sync", 0, "")
 		start := time.Now()
 		s.expect(command, 0, "")
 		seconds := time.Since(start).Seconds()
 		s.t.Logf("%6.2f s  %s", seconds, command)
+
 		s.eventually(cleanup, 0, "")
+		// A disk that discards each freed block can take longer for this than a shell command may run.
+		for _, dir := range leftovers {
+			if err := os.RemoveAll(dir); err != nil {
+				s.t.Fatal(err)
+			}
+		}
 		return seconds
 	}
+	out := filepath.Join(s.dir, "out")
 
 	ratios := make([][]float64, 5)
 	for range 3 {
 		from := s.awaitDB()
 		dir, source, target := s.dirOf(from, "data"), s.engines[from].node(), s.engines[1-from].node()
-		tar := took("tar -C "+dir+" -c . | tar -C out -x", "rm -r out")
+		tar := took("tar -C "+dir+" -c . | tar -C out -x", "true", out)
 		for i, seconds := range []float64{
 			took("ctl service cp db:/data/. out", "true"),
-			took("ctl service cp out db:/data/in", "rm -r out "+dir+"/in"),
+			took("ctl service cp out db:/data/in", "true", out, dir+"/in"),
 			took("ctl volume save --stop data >data.tar", "true"),
 			took("ctl volume load --node "+target+" copy <data.tar", "rm -f data.tar; ctl volume rm --node "+target+" copy"),
 			took("ctl service move --detach db --to "+target, "ctl volume rm --node "+source+" data"),
