@@ -242,7 +242,7 @@ bench-swarm: docker ## As root, compare with a stock swarm on the same engines, 
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench BesideSwarm -benchtime 1x -v ./test/engines
 
 .PHONY: bench-exec
-bench-exec: docker ## As root, compare ctl service exec and cp with docker at the engine's own socket, and copies of volumes with tar, for about ten minutes.
+bench-exec: docker ## As root, compare ctl service exec and cp with docker at the engine's own socket, and copies of volumes with tar, for about a quarter of an hour.
 	PATH=$(PROGRAMS)/bin:$$PATH $(GO) test -timeout 30m -run '^$$' -bench Exec -benchtime 1x ./test/engines
 
 .PHONY: bench-memory
