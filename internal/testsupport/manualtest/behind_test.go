@@ -32,6 +32,8 @@ func comparisons() []comparison {
 		{with: "etcd", quantity: "longest gap between those writes", source: "strain", column: 4},
 		{with: "`docker`", quantity: "time of `exec`", source: "exec", column: 1, only: []string{"time "}},
 		{with: "`docker`", quantity: "rate of `cp`", source: "exec", column: 1, moreIsBetter: true, only: []string{"rate "}},
+		{with: "`tar`", quantity: "rate of `cp` out", source: "copies", column: 1, moreIsBetter: true},
+		{with: "`tar`", quantity: "rate of `cp` in", source: "copies", column: 2, moreIsBetter: true},
 		{with: "`tar`", quantity: "rate of `volume save`", source: "copies", column: 3, moreIsBetter: true},
 		{with: "`tar`", quantity: "rate of `volume load`", source: "copies", column: 4, moreIsBetter: true},
 		{with: "`tar`", quantity: "rate of `service move`", source: "copies", column: 5, moreIsBetter: true},
