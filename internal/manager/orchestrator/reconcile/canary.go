@@ -118,7 +118,7 @@ func (r *rollout) hasFailedCanary(slots []*slot) bool {
 }
 
 // hasLateCrash reports whether a canary that is no longer wanted has crashed. After an outage, the report of a crash may arrive only after
-// the task was told to stop. A task that has crashed ends in FAILED, while one that was stopped ends in SHUTDOWN.
+// the task was told to stop. Such a task counts as crashed if its state is FAILED, because a normal stop ends in SHUTDOWN.
 func (r *rollout) hasLateCrash(s *api.Service, slots []*slot) bool {
 	isLateCrash := func(t *draft) bool {
 		hasCrashed := !task.Wanted(t.Task) && t.Status.State == api.TaskState_FAILED
