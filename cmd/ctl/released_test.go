@@ -15,6 +15,7 @@ import (
 	"holdfast/cmd/ctl/internal/root"
 	"holdfast/internal/cli"
 	"holdfast/internal/testsupport/compat"
+	"holdfast/internal/testsupport/inprocess"
 	"holdfast/manager"
 )
 
@@ -35,7 +36,7 @@ func TestHelpListsAllFlags(t *testing.T) {
 // TestReleasedOutput checks which document each command prints. The fields of nested and omitted values are left to
 // TestReleasedJSONFields and TestReleasedProtos.
 func TestReleasedOutput(t *testing.T) {
-	// Without controllers, nothing changes between two commands.
+	// Without controllers, nothing changes between two commands, once the leader has recorded the status of its node.
 	m, err := manager.Start(t.Context(), manager.Config{StateDir: t.TempDir(), Hostname: "manager1", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +46,17 @@ func TestReleasedOutput(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	createServiceWithTask(t, "unix://"+m.Control)
+	c, err := client.New(client.Options{Endpoints: []string{"unix://" + m.Control}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	inprocess.Eventually(t, func() bool {
+		listed, err := c.Control().ListNodes(t.Context(), &api.ListNodesRequest{})
+		return err == nil && listed.Nodes[0].ManagerStatus != nil
+	})
+	createServiceWithTask(t, c)
+
 	environ := []string{"HOME=" + t.TempDir(), "CTL_SOCKET=unix://" + m.Control, noRegistry}
 	var lines []string
 	for line := range strings.Lines(jsonCommands) {
@@ -122,13 +133,8 @@ func topLevelFields(prefix string, document any) (lines []string) {
 }
 
 // createServiceWithTask creates the service web and a task of it.
-func createServiceWithTask(t *testing.T, endpoint string) {
+func createServiceWithTask(t *testing.T, c *client.Client) {
 	t.Helper()
-	c, err := client.New(client.Options{Endpoints: []string{endpoint}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
 	spec := api.TaskSpec{Runtime: &api.TaskSpec_Container{Container: &api.ContainerSpec{Image: "web"}}}
 	created, err := c.Control().CreateService(t.Context(), &api.CreateServiceRequest{Spec: &api.ServiceSpec{
 		Annotations: api.Annotations{Name: "web"}, Task: spec,
