@@ -7,8 +7,9 @@ SHELL := /bin/bash
 .NOTPARALLEL:
 
 # Git refuses to describe a checkout that another user owns, which would make the build fail. With -trimpath, all targets and all
-# checkouts share what Go has compiled.
-export GOFLAGS := $(strip $(GOFLAGS) -buildvcs=false -trimpath)
+# checkouts share what Go has compiled. Debug information takes a quarter of the compiler's time, and neither stack traces nor profiles
+# need it. For a debugger, run GOFLAGS=-gcflags=all=-dwarf=true make build.
+export GOFLAGS := $(strip -gcflags=all=-dwarf=false $(GOFLAGS) -buildvcs=false -trimpath)
 
 export GO ?= go
 SOAK ?= 10m
