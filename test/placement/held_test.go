@@ -34,6 +34,7 @@ func (w *world) steer(s *api.Service) {
 		next.UpdateStatus = progress.Resumed(s.UpdateStatus)
 	case s.UpdateStatus.GetState() == api.UpdateStatus_UPDATING:
 		next.UpdateStatus.State, next.UpdateStatus.Message = api.UpdateStatus_PAUSED, progress.UpdatePausedByUser
+		next.UpdateStatus.PausedByUser = true
 	default:
 		return
 	}
@@ -91,11 +92,21 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 }
 
 // hasOnlyPresentSpec reports whether all current tasks of a service have its present spec, and that spec works. A spec that was stable
-// stays so when its last task has lost its node.
+// stays so when its last task has lost its node. It need not wait for a global task whose node was paused or down.
 func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 	current := slices.DeleteFunc(find(tx, store.ByServiceID(s.ID)), func(t *api.Task) bool { return !task.Current(t) })
-	works := slices.ContainsFunc(current, task.Running) || store.Services.Get(tx, s.ID).GetVerdict().GetState() == api.Verdict_STABLE
-	return works && !slices.ContainsFunc(current, func(t *api.Task) bool { return !task.UpToDate(s, t) })
+	isStable := store.Services.Get(tx, s.ID).GetVerdict().GetState() == api.Verdict_STABLE
+
+	holdsBack := func(t *api.Task) bool {
+		isExempt := isStable && s.Spec.GetGlobal() != nil && mayHaveBeenUnreachable(store.Nodes.Get(tx, t.NodeID), s)
+		return !task.UpToDate(s, t) && !isExempt
+	}
+	return (isStable || slices.ContainsFunc(current, task.Running)) && !slices.ContainsFunc(current, holdsBack)
+}
+
+// mayHaveBeenUnreachable is false for a node that has taken tasks ever since a service got its present spec.
+func mayHaveBeenUnreachable(n *api.Node, s *api.Service) bool {
+	return n == nil || isDown(n) || n.Spec.Availability != api.NodeSpec_ACTIVE || n.Meta.Version.Index > s.Meta.SpecVersion.Index
 }
 
 // checkServed checks that a slot which has served runs again whenever a node can take it, whatever state its update and its dependencies
