@@ -92,7 +92,8 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 }
 
 // hasOnlyPresentSpec reports whether all current tasks of a service have its present spec, and that spec works. A spec that was stable
-// stays so when its last task has lost its node. It need not wait for a global task whose node was paused or down.
+// stays so when its last task has lost its node.
+// If a global service is stable, an old task on a node that was paused or down is ignored.
 func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 	current := slices.DeleteFunc(find(tx, store.ByServiceID(s.ID)), func(t *api.Task) bool { return !task.Current(t) })
 	isStable := store.Services.Get(tx, s.ID).GetVerdict().GetState() == api.Verdict_STABLE
@@ -104,7 +105,7 @@ func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 	return (isStable || slices.ContainsFunc(current, task.Running)) && !slices.ContainsFunc(current, holdsBack)
 }
 
-// mayHaveBeenUnreachable is false for a node that has taken tasks ever since a service got its present spec.
+// mayHaveBeenUnreachable reports whether a node takes no tasks now, or has changed in any way since a service got its present spec.
 func mayHaveBeenUnreachable(n *api.Node, s *api.Service) bool {
 	return n == nil || isDown(n) || n.Spec.Availability != api.NodeSpec_ACTIVE || n.Meta.Version.Index > s.Meta.SpecVersion.Index
 }
