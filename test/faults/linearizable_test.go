@@ -20,43 +20,6 @@ import (
 	"holdfast/test/testcluster"
 )
 
-// itemStep is an operation on one item. The value 0 stands for an absent item.
-type itemStep struct {
-	does      string // "read", "put", "swap", "delete", "backup" or "restore"
-	seen      int    // what a read or a swap has found
-	value     int    // what a put or a swap writes
-	isUnknown bool   // whether it was done
-}
-
-type itemState struct{ value, saved int }
-
-// itemModel is a register that a restore sets back.
-func itemModel() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return itemState{} },
-		Step: func(state, input, _ any) (bool, any) {
-			s, _ := state.(itemState)
-			switch step, _ := input.(itemStep); step.does {
-			case "read":
-				return s.value == step.seen, s
-			case "put":
-				return true, itemState{step.value, s.saved}
-			case "swap":
-				if s.value != step.seen {
-					return step.isUnknown, s
-				}
-				return true, itemState{step.value, s.saved}
-			case "delete":
-				return s.value != 0 || step.isUnknown, itemState{0, s.saved}
-			case "backup":
-				return true, itemState{s.value, s.value}
-			default:
-				return true, itemState{s.saved, s.saved}
-			}
-		},
-	}
-}
-
 // itemHistory is what clients have done with a few items of a table.
 type itemHistory struct {
 	t       *testing.T
@@ -236,7 +199,7 @@ func (h *itemHistory) check() {
 	h.progress()
 	h.end()
 	for item, ops := range h.ops {
-		if got := porcupine.CheckOperationsTimeout(itemModel(), ops, time.Minute); got != porcupine.Ok {
+		if got := porcupine.CheckOperationsTimeout(itemModel(), withoutImpliedReads(ops), time.Minute); got != porcupine.Ok {
 			h.t.Errorf("the %d operations on item %d are %s", len(ops), item, got)
 		}
 	}
