@@ -81,7 +81,7 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 		canaries := int(s.Spec.Update.GetCanary())
 		switch {
 		case !created:
-		case paused(old) && hasOnlyPresentSpec(before, s) && (canaries == 0 || status.GetCanary().GetPromoted()): // nothing is left to protect
+		case paused(old) && w.hasOnlyPresentSpec(before, s) && (canaries == 0 || status.GetCanary().GetPromoted()): // nothing is left to protect
 		case paused(old) && !progress.AwaitsPromotion(status):
 			return fmt.Sprintf("%d slots of %s have the new spec now, although %s", len(are), s.Spec.Annotations.Name, status.Message)
 		case canaries > 0 && len(are) > canaries && !status.GetCanary().GetPromoted():
@@ -93,21 +93,21 @@ func (w *world) doesNotSpread(before, after store.ReadTx) string {
 
 // hasOnlyPresentSpec reports whether all current tasks of a service have its present spec, and that spec works. A spec that was stable
 // stays so when its last task has lost its node.
-// If a global service is stable, an old task on a node that was paused or down is ignored.
-func hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
+// A stable global service can keep an old task on a node that took no tasks when the spec became stable, or takes none now.
+func (w *world) hasOnlyPresentSpec(tx store.ReadTx, s *api.Service) bool {
 	current := slices.DeleteFunc(find(tx, store.ByServiceID(s.ID)), func(t *api.Task) bool { return !task.Current(t) })
-	isStable := store.Services.Get(tx, s.ID).GetVerdict().GetState() == api.Verdict_STABLE
+	isStable := hasStableSpec(tx, s.ID)
 
 	holdsBack := func(t *api.Task) bool {
-		isExempt := isStable && s.Spec.GetGlobal() != nil && mayHaveBeenUnreachable(store.Nodes.Get(tx, t.NodeID), s)
+		isUnreachable := slices.Contains(w.past.leftOut[s.ID], t.NodeID) || !isOpen(store.Nodes.Get(tx, t.NodeID))
+		isExempt := isStable && s.Spec.GetGlobal() != nil && isUnreachable
 		return !task.UpToDate(s, t) && !isExempt
 	}
 	return (isStable || slices.ContainsFunc(current, task.Running)) && !slices.ContainsFunc(current, holdsBack)
 }
 
-// mayHaveBeenUnreachable reports whether a node takes no tasks now, or has changed in any way since a service got its present spec.
-func mayHaveBeenUnreachable(n *api.Node, s *api.Service) bool {
-	return n == nil || isDown(n) || n.Spec.Availability != api.NodeSpec_ACTIVE || n.Meta.Version.Index > s.Meta.SpecVersion.Index
+func hasStableSpec(tx store.ReadTx, serviceID string) bool {
+	return store.Services.Get(tx, serviceID).GetVerdict().GetState() == api.Verdict_STABLE
 }
 
 // checkServed checks that a slot which has served runs again whenever a node can take it, whatever state its update and its dependencies

@@ -19,8 +19,9 @@ type past struct {
 	served            map[string]bool      // by slot
 	portClaimed       map[string]bool      // by task: another service has asked for one of its ports
 
-	data     map[string]string // by owner: the node with data that no user has given up
-	relieved map[string]bool   // by task: it was stopped in favor of another that ran
+	data     map[string]string   // by owner: the node with data that no user has given up
+	relieved map[string]bool     // by task: it was stopped in favor of another that ran
+	leftOut  map[string][]string // by service: the nodes that took no tasks when its spec became stable
 }
 
 // failures are those of one slot with one version of its service.
@@ -34,7 +35,7 @@ func newPast() past {
 		released: map[string]time.Time{}, stopped: map[string]time.Time{}, down: map[string]time.Time{},
 		failures: map[string]failures{}, starts: map[string]int{}, worked: map[string]bool{},
 		served: map[string]bool{}, data: map[string]string{},
-		relieved: map[string]bool{}, portClaimed: map[string]bool{},
+		relieved: map[string]bool{}, portClaimed: map[string]bool{}, leftOut: map[string][]string{},
 	}
 }
 
@@ -58,6 +59,8 @@ func (w *world) remember(before, after store.ReadTx) {
 			w.past.down[e.id] = w.now
 		}
 	}
+	w.rememberLeftOut(before, after)
+
 	current := map[string]*api.Task{}
 	tasks := find(after, store.All())
 	for _, t := range tasks {
@@ -79,6 +82,20 @@ func (w *world) remember(before, after store.ReadTx) {
 		w.rememberTask(old, t, current[place(t)] == t)
 		if mayStart(old) && !mayStart(t) {
 			w.past.relieved[t.ID] = anotherHasRun(before, t) || isSentAway(after, t)
+		}
+	}
+}
+
+func (w *world) rememberLeftOut(before, after store.ReadTx) {
+	for _, s := range w.services() {
+		if hasStableSpec(before, s.ID) || !hasStableSpec(after, s.ID) {
+			continue
+		}
+		delete(w.past.leftOut, s.ID)
+		for _, e := range w.engines {
+			if !isOpen(store.Nodes.Get(before, e.id)) {
+				w.past.leftOut[s.ID] = append(w.past.leftOut[s.ID], e.id)
+			}
 		}
 	}
 }

@@ -100,8 +100,10 @@ func (w *world) capacity(s *api.Service) (n int) {
 	return replicas
 }
 
-func (w *world) takesTasks(node string) bool {
-	n := store.Nodes.Get(w.store.Root(), node)
+func (w *world) takesTasks(node string) bool { return isOpen(store.Nodes.Get(w.store.Root(), node)) }
+
+// isOpen reports whether a node takes tasks.
+func isOpen(n *api.Node) bool {
 	return n != nil && n.Status.State == api.NodeStatus_READY && n.Spec.Availability == api.NodeSpec_ACTIVE
 }
 
