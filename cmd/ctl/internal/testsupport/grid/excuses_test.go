@@ -191,7 +191,24 @@ func limitsOfRollbacks() []cause {
 		{"limit: a rollback needs the secrets of its target", serviceRollbacks, func(v violation) bool {
 			return v.wrong == endsBroken && v.of.phase == recovery && v.ownSecrets && v.story.second == "docker-prune"
 		}},
+		{"limit: a version that is replaced before it is stable does not become so later", verdicts, skipsUnprovenVersion},
 	}
+}
+
+// skipsUnprovenVersion reports whether a rollback went back past only the first change, which a user had replaced during its monitor
+// period. Its tasks run on if the update that was to replace them fails.
+func skipsUnprovenVersion(v violation) bool {
+	if v.wrong != goesTooFar || v.of.phase != recovery || !v.isOvertaken(v.commandOf(first)) {
+		return false
+	}
+
+	replacedAt := v.commandOf(second).began
+	wasMonitored := func(c *container) bool {
+		return versionOf(c) == v.tried() && runsAt(c, v.of.began) && replacedAt.Before(c.Started.Add(v.monitor()+latency))
+	}
+	isOlder := func(c *container) bool { return versionOf(c).number < v.tried().number-1 }
+	isSkipped := v.oldestTarget(v.of) == v.tried().number && !slices.ContainsFunc(v.healthy(v.settled[recovery]), isOlder)
+	return isSkipped && slices.ContainsFunc(v.run.of(web), wasMonitored)
 }
 
 // hadCrashedWhenReplaced reports whether most slots with the first change's version had crashed before the second action.
