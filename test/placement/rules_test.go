@@ -106,7 +106,7 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	for _, t := range find(after, store.All()) {
 		old, failed := store.Tasks.Get(before, t.ID), w.past.failures[place(t)]
 		isRetry := store.Services.Get(after, t.ServiceID).GetUpdateStatus().GetRetrying() // a resumed update tries again at once
-		if old == nil && (isRetry || followsCanceledMove(before, after, t)) {
+		if old == nil && (isRetry || w.isMovedByUser(before, t) || followsCanceledMove(before, after, t)) {
 			// the new attempt has all restarts of the policy again
 			delete(w.past.failures, place(t))
 			continue
@@ -126,6 +126,12 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 		}
 	}
 	return ""
+}
+
+// isMovedByUser reports whether a user's request has created a task, and given it another home than an earlier task of its slot had.
+func (w *world) isMovedByUser(before store.ReadTx, t *api.Task) bool {
+	hasOtherHome := func(o *api.Task) bool { return o.SlotState.GetHome() != t.SlotState.GetHome() }
+	return w.byUser && slices.ContainsFunc(find(before, store.BySlot(t.ServiceID, t.Slot)), hasOtherHome)
 }
 
 // followsCanceledMove reports whether a task that was to leave its node gets its slot back in the same revision in which the slot has its
