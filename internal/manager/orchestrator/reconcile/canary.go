@@ -117,8 +117,8 @@ func (r *rollout) hasFailedCanary(slots []*slot) bool {
 	return r.unpromoted && slices.ContainsFunc(slots, func(s *slot) bool { return !s.current.outdated && s.current.exitedUnexpectedly() })
 }
 
-// hasLateCrash reports whether a canary that was told to stop has ended in FAILED instead of SHUTDOWN. This happens when a canary crashes
-// during an outage, and its engine reports the crash late.
+// hasLateCrash reports whether a stopped canary has crashed. After an outage, the managers may stop a canary before they hear of its
+// crash. A normal stop ends in SHUTDOWN, so FAILED means a crash.
 func (r *rollout) hasLateCrash(s *api.Service, slots []*slot) bool {
 	isLateCrash := func(t *draft) bool {
 		hasCrashed := !task.Wanted(t.Task) && t.Status.State == api.TaskState_FAILED
