@@ -124,5 +124,7 @@ func regressions() []string {
 		"canary/deploy/falter/3s/pause/again",
 		// A slot returned to its drained home with a spec that did not fit there, instead of the one that had run.
 		"volume/update/huge/6s/drain/none",
+		// --atomic skips a version that was replaced during its monitor period. The judge took it for one that had served.
+		"private/deploy/good/11s/crash/atomic-crash",
 	}
 }
