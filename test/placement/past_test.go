@@ -64,7 +64,7 @@ func (w *world) remember(before, after store.ReadTx) {
 	current := map[string]*api.Task{}
 	tasks := find(after, store.All())
 	for _, t := range tasks {
-		if t.DesiredState < api.TaskState_SHUTDOWN || t.SlotState.GetFinal() {
+		if isCurrent(t) {
 			current[place(t)] = t // IDs grow, so the newest is the last
 		}
 		if wanted(t) && t.Status.State == api.TaskState_RUNNING {
@@ -84,6 +84,11 @@ func (w *world) remember(before, after store.ReadTx) {
 			w.past.relieved[t.ID] = anotherHasRun(before, t) || isSentAway(after, t)
 		}
 	}
+}
+
+// isCurrent reports whether a task holds its slot, and is not only history.
+func isCurrent(t *api.Task) bool {
+	return t.DesiredState < api.TaskState_SHUTDOWN || t.SlotState.GetFinal()
 }
 
 func (w *world) rememberLeftOut(before, after store.ReadTx) {

@@ -128,10 +128,10 @@ func (w *world) obeysPolicy(before, after store.ReadTx) string {
 	return ""
 }
 
-// isMovedByUser reports whether a user's request has created a task, and given it another home than an earlier task of its slot had.
+// isMovedByUser reports whether a user's request has created a task, and given it another home than its predecessor had.
 func (w *world) isMovedByUser(before store.ReadTx, t *api.Task) bool {
-	hasOtherHome := func(o *api.Task) bool { return o.SlotState.GetHome() != t.SlotState.GetHome() }
-	return w.byUser && slices.ContainsFunc(find(before, store.BySlot(t.ServiceID, t.Slot)), hasOtherHome)
+	isLeft := func(o *api.Task) bool { return isCurrent(o) && o.SlotState.GetHome() != t.SlotState.GetHome() }
+	return w.byUser && slices.ContainsFunc(find(before, store.BySlot(t.ServiceID, t.Slot)), isLeft)
 }
 
 // followsCanceledMove reports whether a task that was to leave its node gets its slot back in the same revision in which the slot has its

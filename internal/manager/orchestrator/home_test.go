@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gogo/protobuf/types"
+
 	"holdfast/api"
 	"holdfast/api/holdfast"
 	"holdfast/errkind"
@@ -152,6 +154,29 @@ func TestSlotWaitsUntilAUserAccepts(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A crash loop on the old data says nothing about the new data.
+func TestMovedSlotHasNoDelayAndAllItsAttempts(t *testing.T) {
+	const delay = time.Hour
+	policy := func(s *api.ServiceSpec) {
+		s.Task.Restart = &api.RestartPolicy{Condition: api.RestartPolicy_ANY, MaxAttempts: 1, Delay: types.DurationProto(delay)}
+	}
+	withVolume(t, 1, policy, func(w *world) {
+		w.crash("web", 1)
+		w.wantNodes("web", "")
+		w.mustChoose(holdfast.ChooseHomeRequest{ServiceID: "web", Node: "b"})
+		w.wantNodes("web", "1@b")
+
+		w.crash("web", 1)
+		w.wantNodes("web", "")
+		w.pass(delay)
+		w.wantNodes("web", "1@b")
+
+		w.crash("web", 1)
+		w.pass(2 * delay)
+		w.wantNodes("web", "")
+	})
 }
 
 func TestCachesFailOver(t *testing.T) {
