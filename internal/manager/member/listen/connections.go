@@ -34,7 +34,19 @@ type trackedConn struct {
 	all     *Connections
 	who     ca.Identity
 	proof   ca.Proof
-	closeAt time.Time // set when a sweep first finds it refused
+	manager *dismissibleConn // nil, unless a manager or a manager engine makes gRPC calls on it
+	closeAt time.Time        // set when a sweep first finds it refused
+}
+
+// refuse sets the time at which the connection is closed. A manager is told to use it no longer, since a manager engine would not repeat
+// a call that is cut off then.
+func (t *trackedConn) refuse() {
+	if t.manager == nil {
+		t.closeAt = time.Now().Add(lastWords)
+		return
+	}
+	t.closeAt = time.Now().Add(managersLastWords)
+	go t.manager.dismiss() // ends at the latest when the connection is closed
 }
 
 // Close implements net.Conn.
@@ -66,6 +78,10 @@ func (t tracking) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo,
 		chain := tls.State.VerifiedChains[0]
 		if who, err := ca.IdentityOf(chain[0]); err == nil { // else every call is refused
 			conn.who, conn.proof = who, ca.ProofOf(chain)
+			if _, isHTTP := t.TransportCredentials.(https); who.Role == ca.Manager && !isHTTP {
+				conn.manager = &dismissibleConn{Conn: secured}
+				secured = conn.manager
+			}
 			t.all.add(conn)
 		}
 	}
@@ -94,10 +110,7 @@ func (c *Connections) Sweep(check func(ca.Identity, ca.Proof) error) (reasons []
 	for conn := range c.open {
 		err := check(conn.who, conn.proof)
 		if err != nil && conn.closeAt.IsZero() {
-			conn.closeAt = time.Now().Add(lastWords)
-			if conn.who.Role == ca.Manager {
-				conn.closeAt = time.Now().Add(managersLastWords)
-			}
+			conn.refuse()
 		}
 		switch left := time.Until(conn.closeAt); {
 		case err == nil:
