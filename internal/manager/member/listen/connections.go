@@ -38,8 +38,8 @@ type trackedConn struct {
 	closeAt time.Time        // set when a sweep first finds it refused
 }
 
-// refuse sets the time at which the connection is closed. A manager is told to use it no longer, since a manager engine would not repeat
-// a call that is cut off then.
+// refuse schedules the closing of the connection. Managers and manager engines first get GOAWAY, so that their next calls use a new
+// connection. Without it, a call that the closing interrupts would fail the user's command.
 func (t *trackedConn) refuse() {
 	if t.manager == nil {
 		t.closeAt = time.Now().Add(lastWords)

@@ -11,8 +11,8 @@ import (
 
 const frameHeaderSize = 9
 
-// dismissibleConn is the connection of a gRPC server, above TLS. It can tell the client to make its next calls on a new connection, which
-// gRPC offers only for a whole server. It follows the frames that the server writes, because its own must go between two of them.
+// dismissibleConn sends GOAWAY on a single connection of a gRPC server. gRPC itself can do that only for all connections at once.
+// GOAWAY must not split a frame, so dismissibleConn tracks where the server's frames end. It wraps the TLS connection.
 type dismissibleConn struct {
 	net.Conn
 
