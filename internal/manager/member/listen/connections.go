@@ -41,12 +41,14 @@ type trackedConn struct {
 // refuse schedules the closing of the connection. Managers and manager engines first get GOAWAY, so that their next calls use a new
 // connection. Without it, a call that the closing interrupts would fail the user's command.
 func (t *trackedConn) refuse() {
-	if t.manager == nil {
-		t.closeAt = time.Now().Add(lastWords)
-		return
+	t.closeAt = time.Now().Add(lastWords)
+	if t.who.Role == ca.Manager {
+		t.closeAt = time.Now().Add(managersLastWords)
 	}
-	t.closeAt = time.Now().Add(managersLastWords)
-	go t.manager.dismiss() // ends at the latest when the connection is closed
+
+	if t.manager != nil {
+		go t.manager.dismiss() // ends at the latest when the connection is closed
+	}
 }
 
 // Close implements net.Conn.
