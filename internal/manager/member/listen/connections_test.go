@@ -2,7 +2,10 @@ package listen
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -16,8 +19,8 @@ import (
 	"holdfast/internal/ca"
 )
 
-// renew gives a keychain a new certificate of a manager.
-func renew(t *testing.T, root *ca.Root, keys *ca.Keychain, life time.Duration) {
+// renew gives a keychain a new certificate of a manager, and returns it.
+func renew(t *testing.T, root *ca.Root, keys *ca.Keychain, life time.Duration) ca.Bundle {
 	t.Helper()
 	bundle, err := root.NewBundle(ca.Identity{Name: "m", Role: ca.Manager, Cluster: "c"}, ca.Life(time.Now(), life))
 	if err == nil {
@@ -26,6 +29,7 @@ func renew(t *testing.T, root *ca.Root, keys *ca.Keychain, life time.Duration) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return bundle
 }
 
 // serveSlowly returns a client of a server whose connections are tracked, and whose calls take some milliseconds.
@@ -91,6 +95,54 @@ func TestManagerMovesToItsNewCertificateWithoutLosingACall(t *testing.T) {
 		}
 		if _, err := stream.Recv(); err == nil {
 			t.Error("the stream of the old certificate goes on")
+		}
+	})
+}
+
+// Package http finds the certificate only in a *tls.Conn, and GOAWAY would corrupt an answer in HTTP/1.
+func TestManagersHTTPSConnectionEndsSoonAndWithoutGoAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root, err := ca.NewRoot(time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		open, keys := &Connections{}, ca.NewKeychain(time.Now)
+		bundle := renew(t, root, keys, time.Hour)
+		certificate, err := tls.X509KeyPair(bundle.Chain, bundle.Key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		roots := x509.NewCertPool()
+		roots.AppendCertsFromPEM(bundle.Roots)
+		config := &tls.Config{Certificates: []tls.Certificate{certificate}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: roots}
+
+		near, far := net.Pipe()
+		received := make(chan []byte, 1)
+		go func() {
+			client, _, err := keys.Client().ClientHandshake(t.Context(), "", far)
+			var data []byte
+			if err == nil {
+				data, err = io.ReadAll(client)
+			}
+			if err != nil {
+				t.Error(err)
+			}
+			received <- data
+		}()
+		served, _, err := open.Track(HTTPS(config)).ServerHandshake(near)
+		if _, isTLS := served.(*tls.Conn); !isTLS {
+			t.Errorf("the handshake returned a %T and %v, want a *tls.Conn", served, err)
+		}
+
+		refuse := func(ca.Identity, ca.Proof) error { return errors.New("removed") }
+		_, again := open.Sweep(refuse)
+		if again != managersLastWords {
+			t.Errorf("the connection stays open for %v, want %v", again, managersLastWords)
+		}
+		time.Sleep(again)
+		open.Sweep(refuse)
+		if data := <-received; len(data) > 0 {
+			t.Errorf("the client received %q", data)
 		}
 	})
 }
